@@ -54,8 +54,12 @@ export const baselineSchema = z.object({
       heldUp: z.array(z.string()).optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
-      /** The metrics that an earlier release would have measured differently. */
+      /** The metrics that a release without `costsRevision` would have measured differently. */
       redefined: z.array(z.string()).optional(),
+      /** The `costsRevision` that has last changed a metric, where that is above 2. */
+      revisions: z.record(z.string(), z.int().positive()).optional(),
+      /** Whether a single engine ran in time slices. Earlier releases did not record it. */
+      sliced: z.boolean().optional(),
     }),
   ),
 });

@@ -215,7 +215,7 @@ const rowSchema = z.object({
   growthFactor: z.number().min(1).optional(),
   /** For a compaction or a phase of ageing: the size on disk before it. */
   diskBytesBefore: z.number().nonnegative().optional(),
-  /** The definition of a single engine's costs. Absent in the rows of earlier releases. */
+  /** The definition of a single engine's costs and settled rate. Absent in early releases. */
   costsRevision: z.int().positive().optional(),
   /** The metrics that are withheld, because other repeats have them in a later definition. */
   formerMetrics: z.array(z.string()).optional(),

@@ -29,6 +29,11 @@ const TARGETS: Readonly<Record<string, string>> = {
   store: "another database",
 };
 
+/** Whether a stored condition names another target than a single engine. */
+export function isClusterOrServer(condition: string): boolean {
+  return condition !== TARGETS.engine && Object.values(TARGETS).includes(condition);
+}
+
 /**
  * Lists the conditions under which a row was measured, as text. A given index always refers to the
  * same condition, and "" means that it is unset.

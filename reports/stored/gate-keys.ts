@@ -1,6 +1,7 @@
 // Writes and recognises the settings and conditions of a gate's runs. Baselines and histories store
 // them only as texts, so their wording must not change.
 
+import { isClusterOrServer } from "./conditions.ts";
 import { WITH_COST_PROFILE } from "./model-conditions.ts";
 
 export const TRACE_SETTING = "trace content";
@@ -50,4 +51,29 @@ export function isOperationsCondition(condition: string): boolean {
 
 export function isOpenLoopCondition(condition: string): boolean {
   return condition.startsWith("open loop");
+}
+
+/** The conditions of runs that no release has measured in time slices beside other engines. */
+const UNSLICED_CONDITION = /^(?:open loop|load from |writes wait for compactions$)/;
+
+/**
+ * Returns the subjects of one result that an earlier release may have measured in time slices. Its
+ * baselines and histories do not record that, but it sliced the engines that shared a workload.
+ *
+ * @param conditionsBySubject a subject reads `STORE BENCHMARK`, and may go on with ` · CONDITION`
+ */
+export function inferSlicedSubjects(
+  conditionsBySubject: ReadonlyMap<string, readonly string[]>,
+): Set<string> {
+  const engines = [...conditionsBySubject].filter(([, conditions]) => {
+    // The output of another tool has no durability.
+    if (!conditions.some((text) => /^durability \w+$/.test(text))) return false;
+    return !conditions.some((text) => UNSLICED_CONDITION.test(text) || isClusterOrServer(text));
+  });
+  const byWorkload = Map.groupBy(engines, ([subject, conditions]) => {
+    const benchmark = subject.split(" · ")[0]!.split(" ").at(-1);
+    return [benchmark, ...conditions.filter((text) => / records$|^values of /.test(text))].join();
+  });
+  const shared = [...byWorkload.values()].filter((peers) => peers.length > 1);
+  return new Set(shared.flat().map(([subject]) => subject));
 }

@@ -26,11 +26,12 @@ function describeFormerCosts(rows: readonly Row[]): Note[] {
   const former = rows.filter(({ costsRevision, cluster, target = "engine", stats }) => {
     return !costsRevision && !cluster && target === "engine" && stats.diskBytes !== undefined;
   });
+  former.push(...rows.filter(({ formerMetrics }) => formerMetrics));
   if (former.length === 0) return [];
   const names = formatNames([...new Set(former.map(getEngineLabel))]);
   const effect = former.some(({ formerMetrics }) => formerMetrics)
     ? "medians leave those values out where there are newer ones"
     : "do not compare them with the newer ones";
-  const cause = `An earlier release defined the size and other costs of ${names} differently`;
+  const cause = `An earlier release defined some metrics of ${names} differently`;
   return [createNote("scope", `${cause}; ${effect}.`)];
 }

@@ -28,8 +28,8 @@ import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
 import { LATE_GENERATOR } from "../../../reports/analysis/metrics/late-generator.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
 import {
-  FORMER_DEFINITION,
-  listRedefinedMetrics,
+  describeDefinitionChange,
+  readDefinitions,
 } from "../../../reports/analysis/metrics/revisions.ts";
 import { readShownValue } from "../../../reports/analysis/metrics/summary.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
@@ -78,10 +78,7 @@ export function deriveClaims(
     // Merged commits and repeated values change the amplification too.
     const change = describeClientChange(getClientMethod(row), getClientMethod(reruns.at(-1)!));
     for (const claim of deriveValueClaims(cell, cells)) {
-      const [before, now] = [row, reruns.at(-1)!].map((each) => {
-        return listRedefinedMetrics(each).includes(claim.metricName);
-      });
-      const reason = change ?? (before === now ? undefined : FORMER_DEFINITION);
+      const reason = change ?? findDefinitionChange(cell.rows, reruns, claim.metricName);
       if (reason === undefined) all.push(claim);
       else unlike.push({ name: claim.name, reason });
     }
@@ -101,6 +98,11 @@ export function deriveClaims(
   });
   const given = all.filter((_, i) => evaluated[i]!.verdict === "holds").map(({ given }) => given);
   return { given, omitted: [...omitted, ...unlike] };
+}
+
+function findDefinitionChange(before: readonly Row[], now: readonly Row[], metricName: string) {
+  const metric = findMetric(metricName)!;
+  return describeDefinitionChange(readDefinitions(before)(metric), readDefinitions(now)(metric));
 }
 
 function deriveValueClaims(
@@ -184,7 +186,7 @@ function matchEntries(
     const currentRuns = hasOtherMetric
       ? `ranked by ${second!.metric} instead of ${first.metric}`
       : (second?.entries.get(name) ?? "missing");
-    const change = findClientChange(name, before, now);
+    const change = findMethodChange(name, first.metric, before, now);
     if (change !== undefined) {
       omitted.push({ name: `${name} in ${before.title}`, reason: change });
       return typeof originalRuns === "string" ? [] : [{ name, before: originalRuns }];
@@ -205,14 +207,17 @@ function matchEntries(
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
 }
 
-function findClientChange(
+function findMethodChange(
   name: string,
+  metricName: string,
   ...sets: readonly (ComparisonSet | undefined)[]
 ): string | undefined {
   const [before, now] = sets.map((set) => {
-    return set?.groups.find(({ subject }) => subject.name === name)?.rows[0];
+    return set?.groups.find(({ subject }) => subject.name === name)?.rows;
   });
-  return before && now && describeClientChange(getClientMethod(before), getClientMethod(now));
+  if (before === undefined || now === undefined) return undefined;
+  const change = describeClientChange(getClientMethod(before[0]!), getClientMethod(now[0]!));
+  return change ?? findDefinitionChange(before, now, metricName);
 }
 
 /**

@@ -10,8 +10,9 @@
 //     other benchmarks.
 //  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
 //     slower before the filter was applied, and has not regressed, run a round without the filter.
-//  4. If nothing has regressed in time slices, but head was worse in its stretches without a pause,
-//     start again with versions that alternate run by run.
+//  4. Start again with versions that alternate run by run, as soon as the check of any run has
+//     contradicted its time slices. Do so too if nothing has regressed in the slices, but head was
+//     worse in its stretches without a pause.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
@@ -59,18 +60,9 @@ export function createSequentialMeasurer(
 
 /** Returns the combined evaluation of all rounds, or undefined if interrupted. */
 export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation | undefined> {
-  const abTest = new AbTest(options);
-  if (!(await abTest.run())) return undefined;
-  const evaluation = abTest.combineRounds();
-  const { doubt: reason, fallback, rules, ...rest } = options;
-  const contradicted = fallback && findFavouredHead(fallback.rows, rules.minChange);
-  if (contradicted !== undefined && evaluation.verdict !== "regressed") {
-    const { isPaired: _, ...unpaired } = rules;
-    const again = await runAbTest({ ...rest, rules: unpaired, measure: fallback!.measure });
-    const note = `measured again run by run: time slices favoured head in ${contradicted}`;
-    return again && { ...again, notes: [note, ...again.notes] };
-  }
-  if (reason === undefined) return evaluation;
+  const evaluation = await runWithFallback(options);
+  const { doubt: reason } = options;
+  if (evaluation === undefined || reason === undefined) return evaluation;
   const metrics = evaluation.metrics.map((metric): MetricVerdict => {
     if (hasRegressed(metric) || metric.isLimitOnly || metric.isNew) return metric;
     const { runsNeeded: _, isTooNoisy: __, hasEndedEarly: ___, ...kept } = metric;
@@ -79,16 +71,50 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
   return { ...evaluation, metrics, verdict: combineVerdicts(metrics, evaluation) };
 }
 
-/** Returns a benchmark in which head is worse without a pause than the slices have shown. */
+async function runWithFallback(options: AbTestOptions): Promise<GateEvaluation | undefined> {
+  const { fallback, rules } = options;
+  if (fallback === undefined) return new AbTest(options).run();
+  // A contradicted pair ends the test like an interrupt, before any analysis has seen it.
+  const measure: MeasurePair = async (...step) => {
+    if (findContradiction(fallback.rows)) return undefined;
+    const pair = await options.measure(...step);
+    // Wrong work fails the gate at any speed, and might not happen again.
+    const isWrong = pair?.head.metrics.some(({ wrongWork }) => wrongWork !== undefined);
+    return findContradiction(fallback.rows) && !isWrong ? undefined : pair;
+  };
+  const sliced = await new AbTest({ ...options, measure }).run();
+  if (sliced?.metrics.some(({ head }) => head.wrongWork)) return sliced;
+  const hasNoRegression = sliced !== undefined && sliced.verdict !== "regressed";
+  const reason =
+    findContradiction(fallback.rows) ??
+    (hasNoRegression ? findFavouredHead(fallback.rows, rules.minChange) : undefined);
+  if (reason === undefined) return sliced;
+  options.onFallback?.(reason);
+  const { isPaired: _, ...unpaired } = rules;
+  const again = await new AbTest({ ...options, rules: unpaired, measure: fallback.measure }).run();
+  return again && { ...again, notes: [`measured again run by run: ${reason}`, ...again.notes] };
+}
+
+/** Describes the first run whose own check has contradicted its slices. */
+function findContradiction(rows: PairedRows): string | undefined {
+  for (const [side, own] of Object.entries(rows)) {
+    const row = own.find(({ slices }) => slices?.contradicted);
+    if (row) return `time slices changed the rate of ${side} in ${row.engine} ${row.benchmark}`;
+  }
+  return undefined;
+}
+
+/** Describes a benchmark in which head is worse without a pause than the slices have shown. */
 function findFavouredHead({ base, head }: PairedRows, margin: number): string | undefined {
   const name = ({ engine, benchmark }: Row) => `${engine} ${benchmark}`;
   const names = new Set(head.filter(({ slices }) => slices).map(name));
-  return [...names].find((wanted) => {
+  const found = [...names].find((wanted) => {
     const select = (rows: readonly Row[]) => rows.filter((row) => name(row) === wanted);
     const stores = new Map([base, head].map((rows) => [rows, select(rows)]));
     const favoured = listFavoured(stores, { margin, errorRate: LIKELY_ALPHA / names.size });
     return favoured.some(({ store }) => store === head);
   });
+  return found && `time slices favoured head in ${found}`;
 }
 
 class AbTest {
@@ -103,8 +129,12 @@ class AbTest {
     this.#first = new Round(options, { alpha: Math.sqrt(options.rules.alpha) });
   }
 
-  /** Returns false if interrupted. */
-  async run(): Promise<boolean> {
+  /** Returns undefined if interrupted. */
+  async run(): Promise<GateEvaluation | undefined> {
+    return (await this.#runRounds()) ? this.#combineRounds() : undefined;
+  }
+
+  async #runRounds(): Promise<boolean> {
     const first = this.#first;
     while (!first.isOver) {
       if (!(await first.runToNextAnalysis())) return false;
@@ -114,11 +144,11 @@ class AbTest {
       if (this.#hasFailed()) first.skipExtraAnalyses();
     }
     if (!(await this.#confirm(first.listDecided()))) return false;
-    if (!this.#hasFailed() && first.reopen(this.#retests.keys())) return this.run();
+    if (!this.#hasFailed() && first.reopen(this.#retests.keys())) return this.#runRounds();
     return this.#retestUnfiltered();
   }
 
-  combineRounds(): GateEvaluation {
+  #combineRounds(): GateEvaluation {
     const first = this.#first.evaluation;
     if (this.#later.length === 0) return first;
     const rounds = [first, ...this.#later.map(({ evaluation }) => evaluation)];
@@ -163,7 +193,9 @@ class AbTest {
   async #retestUnfiltered(): Promise<boolean> {
     if (![this.#first, ...this.#later].some(({ hasFiltered }) => hasFiltered)) return true;
     const { rules } = this.#options;
-    const verdicts = new Map(this.combineRounds().metrics.map((each) => [each.name, each.verdict]));
+    const verdicts = new Map(
+      this.#combineRounds().metrics.map((each) => [each.name, each.verdict]),
+    );
     const hidden = this.#first.evaluateUnfiltered().metrics.filter((metric) => {
       return verdicts.get(metric.name) !== "regressed" && isLikelySlower(metric, rules);
     });

@@ -1,12 +1,13 @@
 // Writes a run set as a baseline file, and reads it back.
 
+import { dependsOnSlices } from "../../../reports/analysis/metrics/revisions.ts";
 import {
   BASELINE_KIND,
   BASELINE_VERSION,
   baselineSchema,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { isOpenLoopCondition } from "../../../reports/stored/gate-keys.ts";
+import { inferSlicedSubjects, isOpenLoopCondition } from "../../../reports/stored/gate-keys.ts";
 import { createLostRun } from "./excluded-runs.ts";
 import {
   combineFailureCounting,
@@ -48,12 +49,17 @@ export function formatBaseline(set: RunSet): string {
     const shares = group!.flatMap(({ metricName, driverShare }) => {
       return driverShare ? [[metricName, Number(driverShare.toPrecision(DIGITS))]] : [];
     });
-    const redefined = group!.flatMap((runs) => (runs.isRedefined ? runs.metricName : []));
+    const redefined = group!.flatMap((runs) => (runs.revision ? runs.metricName : []));
+    const revisions = group!.flatMap(({ metricName, revision = 1 }) => {
+      return revision > 2 ? [[metricName, revision]] : [];
+    });
     const heldUp = group!.flatMap((runs) => (runs.isHeldUp ? runs.metricName : []));
     const more = {
       ...floors,
       ...(heldUp.length > 0 && { heldUp }),
       ...(redefined.length > 0 && { redefined }),
+      ...(revisions.length > 0 && { revisions: Object.fromEntries(revisions) }),
+      sliced: group!.find(({ isSliced }) => isSliced !== undefined)?.isSliced,
       ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
     };
     return { of, conditions, failed, figures: list(true), metrics: list(false), ...more };
@@ -96,7 +102,9 @@ export function parseBaseline(value: unknown, file: string): RunSet {
       `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
     throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
   }
+  const inferred = inferSlicedSubjects(new Map(groups.map((each) => [each.of, each.conditions])));
   const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
+    const isSliced = group.sliced ?? (inferred.has(of) || undefined);
     const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
     const isOpenLoop = conditions.some(isOpenLoopCondition);
     // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
@@ -114,7 +122,10 @@ export function parseBaseline(value: unknown, file: string): RunSet {
           ...(floors?.length === values.length && { floors }),
           ...(driverShare && { driverShare }),
           ...(group.heldUp?.includes(metric.name) && { isHeldUp: true }),
-          ...(group.redefined?.includes(metric.name) && { isRedefined: true }),
+          ...(group.redefined?.includes(metric.name) && {
+            revision: group.revisions?.[metric.name] ?? 2,
+          }),
+          ...(isSliced !== undefined && dependsOnSlices(metric) && { isSliced }),
           ...combineFailureCounting([failed]),
         },
       ];

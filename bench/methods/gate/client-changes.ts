@@ -1,14 +1,20 @@
-// Keeps the gate from comparing runs whose clients ran differently. Only the affected benchmarks
-// lose their verdict, so the others of an older baseline or history are still checked.
+// Keeps the gate from comparing runs whose clients ran differently, or whose metrics were defined
+// differently. Only the affected metrics lose their verdict, so the others of an older baseline or
+// history are still checked.
 
 import { describeClientChange, findClientMethod } from "../../../reports/analysis/client-method.ts";
-import { FORMER_DEFINITION } from "../../../reports/analysis/metrics/revisions.ts";
+import {
+  describeDefinitionChange,
+  type MetricDefinition,
+} from "../../../reports/analysis/metrics/revisions.ts";
 import { GateError } from "./gate-error.ts";
 
 interface Measured {
   readonly of: string;
   readonly conditions: readonly string[];
 }
+
+const FIX = "record a new baseline, or choose a base with this release of ringbench";
 
 function findChange(before: readonly string[], now: readonly string[]): string | undefined {
   return describeClientChange(findClientMethod(before), findClientMethod(now));
@@ -17,8 +23,16 @@ function findChange(before: readonly string[], now: readonly string[]): string |
 /** Returns why the runs of base and head cannot be compared; undefined if they can. */
 export function explainUnlikeClients(base: Measured, head: Measured): string | undefined {
   const change = findChange(base.conditions, head.conditions);
-  const fix = "record a new baseline, or choose a base with this release of ringbench";
-  return change && `not comparable: ${change}; ${fix}`;
+  return change && `not comparable: ${change}; ${FIX}`;
+}
+
+/** Returns why the values of base and head mean different things; undefined if they do not. */
+export function explainUnlikeDefinitions(
+  { base, head }: Readonly<Record<"base" | "head", MetricDefinition>>,
+  problem = "not comparable",
+): string | undefined {
+  const change = describeDefinitionChange(base, head);
+  return change && `${problem}: ${change}; ${FIX}`;
 }
 
 /** The conditions are JSON, as a history stores them. */
@@ -56,12 +70,18 @@ export function checkClientMethods([first, ...others]: readonly Measured[]): voi
  * Keeps of each metric in a series the results that have its newest definition. They get a `gap` if
  * there were others.
  */
-export function dropFormerDefinitions<T extends { metricName: string; isRedefined?: true }>(
+export function dropFormerDefinitions<T extends MetricDefinition & { metricName: string }>(
   series: readonly T[],
 ): T[] {
-  const newest = new Map(series.map(({ metricName, isRedefined }) => [metricName, isRedefined]));
-  const isKept = ({ metricName, isRedefined }: T) => isRedefined === newest.get(metricName);
-  const cut = new Set(series.flatMap((metric) => (isKept(metric) ? [] : metric.metricName)));
-  const gap = `a new series has begun, because ${FORMER_DEFINITION}; add more results`;
-  return series.filter(isKept).map((each) => (cut.has(each.metricName) ? { ...each, gap } : each));
+  const newest = new Map(series.map((each) => [each.metricName, each]));
+  const gaps = new Map<string, string>();
+  const kept = series.filter((each) => {
+    const change = describeDefinitionChange(each, newest.get(each.metricName)!);
+    if (change === undefined) return true;
+    gaps.set(each.metricName, `a new series has begun, because ${change}; add more results`);
+    return false;
+  });
+  return kept.map((each) => {
+    return gaps.has(each.metricName) ? { ...each, gap: gaps.get(each.metricName) } : each;
+  });
 }

@@ -60,7 +60,11 @@ export const DECISIVE_RUNS_MIN = 5;
 const UNFILTERED_RUNS_MIN = 2;
 
 export type Side = "base" | "head";
-type Pair = Readonly<Record<Side, RunSet>>;
+
+interface Pair extends Readonly<Record<Side, RunSet>> {
+  /** One more run of head, without time slices, on which absolute limits are checked. */
+  readonly uninterrupted?: RunSet;
+}
 
 /**
  * Measures one run of each side; undefined when interrupted.
@@ -84,6 +88,8 @@ export interface AbTestOptions extends GateEvaluationOptions {
   readonly doubt?: string;
   /** If the versions are interleaved: their rows so far, and how to measure them run by run. */
   readonly fallback?: { readonly rows: PairedRows; readonly measure: MeasurePair };
+  /** Receives the reason when the test starts again with `fallback`. */
+  readonly onFallback?: (reason: string) => void;
   readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 
@@ -220,6 +226,7 @@ export class Round {
       ...this.#options,
       rules: { ...rules, hasTwoRounds: true as const },
       ...(only && { only }),
+      uninterrupted: pairs.flatMap(({ uninterrupted }) => uninterrupted ?? []),
     };
     return evaluateRunSets(merge("base"), merge("head"), options);
   }

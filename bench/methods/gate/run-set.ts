@@ -24,8 +24,9 @@ import {
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics/metrics.ts";
 import {
-  FORMER_DEFINITION,
-  listRedefinedMetrics,
+  describeDefinitionChange,
+  type MetricDefinition,
+  readDefinitions,
 } from "../../../reports/analysis/metrics/revisions.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
@@ -101,7 +102,7 @@ export function getOutputFormat({ configuration }: RunSet): string | undefined {
 }
 
 /** One metric of one store and benchmark, over all its runs. */
-export interface MetricRuns {
+export interface MetricRuns extends MetricDefinition {
   /** Store, benchmark and metric: `hashlog readrandom p99`. */
   readonly name: string;
   /** The subject of the measurement, meaning its store and benchmark: `hashlog readrandom`. */
@@ -119,8 +120,6 @@ export interface MetricRuns {
   readonly isHeldUp?: true | undefined;
   /** From `findDriverShare`. */
   readonly driverShare?: number | undefined;
-  /** Whether an earlier release would have measured other values (metrics/revisions.ts). */
-  readonly isRedefined?: true;
   /** How the values account for failed operations. Absent if no operation failed. */
   readonly failed?: FailedOperations;
   /** Why some runs are unusable for this metric only. Not stored in baselines. */
@@ -324,15 +323,14 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     set.metrics.filter(({ of }) => subjects.has(of) || isExternalSet(set)),
   );
   const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((given): MetricRuns => {
-    const all = given.some((runs) => runs.isRedefined)
-      ? given.filter((runs) => runs.isRedefined)
-      : given;
+    const newest = given.reduce((kept, runs) => (hasLaterDefinition(runs, kept) ? runs : kept));
+    const changes = given.map((runs) => describeDefinitionChange(runs, newest));
+    const all = given.filter((_, index) => changes[index] === undefined);
     const wrong = given.find(({ wrongWork }) => wrongWork !== undefined);
     if (wrong !== undefined) return wrong;
     checkClientMethods(given);
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
-    const problem =
-      all.length < given.length ? FORMER_DEFINITION : all.find((runs) => runs.problem)?.problem;
+    const problem = changes.find(Boolean) ?? all.find((runs) => runs.problem)?.problem;
     const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
     const worstRepeats = all.flatMap((runs) => findWorst(runs) ?? []);
     const floors = all.flatMap(
@@ -348,6 +346,11 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   // Each run would repeat the same parts with other numbers.
   const unreadParts = sets.find((set) => set.unreadParts)?.unreadParts;
   return { ...sets[0]!, leftOut, metrics, ...(unreadParts && { unreadParts }) };
+}
+
+function hasLaterDefinition(own: MetricDefinition, other: MetricDefinition): boolean {
+  if (own.revision !== other.revision) return (own.revision ?? 1) > (other.revision ?? 1);
+  return other.isSliced === true && !own.isSliced;
 }
 
 const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
@@ -367,7 +370,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
   all.push(getClientMethod(rows[0]!) ?? "");
   const conditions = [...all.filter((text) => text !== ""), ...listLibraryConditions(rows[0]!)];
   const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
-  const redefined = rows.flatMap(listRedefinedMetrics);
+  const getDefinition = readDefinitions(rows);
   const wrongWork = rows.map(findWrongWork).find(Boolean);
   const shared = {
     ...(wrongWork && { wrongWork, wrongStore: describeWrongStore(group) }),
@@ -400,7 +403,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
       values,
       ...(driverShare && { driverShare }),
       ...(hasLowerBounds(measured, metric) && { isHeldUp: true as const }),
-      ...(redefined.includes(metric.name) && { isRedefined: true as const }),
+      ...getDefinition(metric),
       ...(floors.some((floor, run) => floor < values[run]!) && { floors }),
       ...(problem && { problem }),
     };

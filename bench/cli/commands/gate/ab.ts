@@ -9,6 +9,7 @@ import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts"
 import { formatExplanationText } from "../../../methods/gate/explain/format.ts";
 import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
 import {
+  type AbTestOptions,
   EXTRA_RUNS_FACTOR,
   type InterimAnalysis,
   type MeasurePair,
@@ -191,7 +192,6 @@ async function compareVersions(
   const {
     notes,
     profiled,
-    fallback,
     isPaired = flags.together,
     ...abTest
   } = await prepareAbTest(benchmark, setup);
@@ -200,11 +200,7 @@ async function compareVersions(
     ...abTest,
     rules: { ...settings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
-    measure: withProgress(abTest.measure, display, maxRuns),
-    ...(fallback && {
-      fallback: { ...fallback, measure: withProgress(fallback.measure, display, maxRuns) },
-    }),
-    onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
+    ...showProgress(abTest, display, maxRuns),
   });
   display.clear();
   if (found === undefined) {
@@ -266,6 +262,21 @@ function parseEnv(flag: string, pairs: readonly string[]): Record<string, string
       return [pair.slice(0, at), pair.slice(at + 1)];
     }),
   );
+}
+
+function showProgress(
+  { measure, fallback }: Pick<AbTestOptions, "measure" | "fallback">,
+  display: ProgressDisplay,
+  maxRuns: number,
+): Partial<AbTestOptions> {
+  return {
+    measure: withProgress(measure, display, maxRuns),
+    ...(fallback && {
+      fallback: { ...fallback, measure: withProgress(fallback.measure, display, maxRuns) },
+    }),
+    onFallback: (reason) => display.warn(`the versions now alternate run by run: ${reason}`),
+    onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
+  };
 }
 
 /** Wraps `measure` so that it displays progress. `maxRuns` is the limit per version and round. */

@@ -1,8 +1,8 @@
 // Measures two versions in alternating slices of some milliseconds, so that both meet the same
 // speed of the machine. Unlike on a shared core, a version pauses only between operations, with its
-// clock stopped, so its latencies and its rate are those of a run alone.
+// clock stopped, so the wait for the other version is no part of its latencies.
 
-import type { Result } from "../../../../reports/model/result.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
 import type { SliceRequest } from "../../../system/gate-link.ts";
 import type { Side } from "../round.ts";
 import { type MeasuredRunOptions, runVersion } from "../versions.ts";
@@ -37,5 +37,23 @@ export async function runInterleaved(
   };
   const [base, head] = await Promise.all([run("base"), run("head")]);
   failure.signal.throwIfAborted();
-  return base && head ? { base, head, isInterleaved: arbiter.sharedSlices > 0 } : undefined;
+  if (!base || !head) return undefined;
+  // A command's own probes take turns too, such as that of the harness's memory for `--memory`.
+  return { base, head, isInterleaved: arbiter.sharedSlices > 0 && head.rows.some(suitsSlices) };
+}
+
+/** Whether a version pauses a run like this one when the gate asks it to. */
+export function suitsSlices(row: Row): boolean {
+  const { cores, cold, memoryBytes, waitForCompactions, ageing, via } = row;
+  const waitsForDevice = cold || waitForCompactions || memoryBytes !== undefined;
+  const mayPause = cores === undefined && ageing === undefined && via !== "rival";
+  return isBoundByProcessor(row) && mayPause && !waitsForDevice;
+}
+
+/** While a version waits for a device, a server or a schedule, the other one gains from it. */
+export function isBoundByProcessor(row: Row): boolean {
+  const { target = "engine", cluster, loop, durability, cores } = row;
+  const isBuffered = durability === "memory" || durability === "os";
+  const isEngine = target === "engine" && cluster === undefined;
+  return isEngine && loop.kind === "closed" && isBuffered && (cores ?? 1) === 1;
 }

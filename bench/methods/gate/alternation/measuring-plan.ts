@@ -6,16 +6,28 @@
 //  2. on one core (shared-core.ts), if the user asks for that or a version is too old for slices,
 //     unless that would distort a gated metric;
 //  3. run by run.
+//
+// A paused engine may be faster or slower than a running one, so absolute limits are never checked
+// on slices.
 
 import { findWrongWork } from "../../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../../reports/format.ts";
-import type { Row } from "../../../../reports/model/result.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
 import type { AbTestOptions, MeasurePair, PairedRows, Side } from "../round.ts";
 import { type RunSet, toRunSet } from "../run-set.ts";
 import type { MetricVerdict } from "../verdict/comparison.ts";
-import { evaluateRunSets, type GateEvaluationOptions } from "../verdict/evaluation.ts";
-import { canInterleave, type MeasuredRunOptions, runVersion } from "../versions.ts";
-import { type InterleavedPair, runInterleaved } from "./interleaving.ts";
+import {
+  evaluateRunSets,
+  type GateEvaluationOptions,
+  needsUninterruptedRuns,
+} from "../verdict/evaluation.ts";
+import { canInterleave, type MeasuredRunOptions, measureRun, runVersion } from "../versions.ts";
+import {
+  type InterleavedPair,
+  isBoundByProcessor,
+  runInterleaved,
+  suitsSlices,
+} from "./interleaving.ts";
 import { hasOwnLength, scaleOperations } from "./run-length.ts";
 import {
   addTimeLimit,
@@ -45,6 +57,9 @@ export interface MeasuringPlan extends Pick<AbTestOptions, "fallback"> {
   readonly method?: string;
 }
 
+/** The runs of head in each round on which its absolute limits are checked. */
+const UNINTERRUPTED_RUNS = 3;
+
 export async function planMeasuring(
   given: RunOptions,
   options: PlanOptions,
@@ -52,13 +67,7 @@ export async function planMeasuring(
   const core = options.together && requireSharedCore();
   const hasSlices = canInterleave(given.base) && canInterleave(given.head);
   const paired: PairedRows = { base: [], head: [] };
-  const runPair: typeof runInterleaved = async (sides, order) => {
-    const pair = await (hasSlices ? runInterleaved : runSequentially)(sides, order);
-    const run = paired.head.length + 1;
-    for (const side of order)
-      paired[side].push(...(pair?.[side].rows ?? []).map((row) => ({ ...row, run })));
-    return pair;
-  };
+  const runPair = recordRows(hasSlices ? runInterleaved : runSequentially, paired);
   // Without runs of base, all metrics of head count as new.
   const omitBase = (pair: Pair | undefined) =>
     pair && options.isBaseEmpty
@@ -72,7 +81,8 @@ export async function planMeasuring(
   const first = omitBase(toPair(results));
   const rows = results === undefined ? [] : [...results.base.rows, ...results.head.rows];
   if (first === undefined || rows.some(findWrongWork)) {
-    return { measure: beginWith(first, createMeasurer(given)), sides: given, isPaired: false };
+    const measure = beginWith(first, createMeasurer(given, runSequentially));
+    return { measure, sides: given, isPaired: false };
   }
   const { metrics } = evaluateRunSets(first.base, first.head, options.evaluation);
   const distortion = explainSharingObstacle(rows, metrics, first.head);
@@ -94,16 +104,56 @@ export async function planMeasuring(
   );
   const measureNext = keepDriverShares(first, createMeasurer(sides));
   const measure = operations ? measureNext : beginWith(first, measureNext);
-  const isPaired = results!.isInterleaved;
-  const method = [
-    `the versions alternate ${isPaired ? "in slices of milliseconds" : "run by run"}`,
+  const details = [
     operations === undefined ? "" : `, with --operations ${formatCount(operations)}`,
     hasSlices ? "" : ", since one has an older ringbench",
     sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
+  const wholeRuns = {
+    sides,
+    isPaired: false,
+    method: `the versions alternate run by run${details}`,
+  };
+  if (!results!.isInterleaved) return { ...wholeRuns, measure };
   const measurePlainly = keepDriverShares(first, createMeasurer(sides, runSequentially));
-  const fallback = isPaired && { fallback: { rows: paired, measure: measurePlainly } };
-  return { measure, sides, isPaired, method, ...fallback };
+  const limited = metrics.filter(needsUninterruptedRuns);
+  // Slices only serve to compare the versions.
+  if (metrics.every((each) => each.isLimitOnly)) return { ...wholeRuns, measure: measurePlainly };
+  return {
+    measure: limited.length > 0 ? addUninterruptedRuns(measure, sides.head) : measure,
+    sides,
+    isPaired: true,
+    method: describeSlices(rows, details, limited.length > 0),
+    fallback: { rows: paired, measure: measurePlainly },
+  };
+}
+
+function describeSlices(rows: readonly Row[], details: string, hasLimits: boolean): string {
+  return [
+    "the versions alternate in slices of milliseconds",
+    rows.every(suitsSlices) ? "" : " where they can, and otherwise run by run",
+    details,
+    hasLimits ? `; limits are checked on ${UNINTERRUPTED_RUNS} uninterrupted runs of head` : "",
+  ].join("");
+}
+
+function recordRows(runPair: typeof runInterleaved, paired: PairedRows): typeof runInterleaved {
+  return async (sides, order) => {
+    const pair = await runPair(sides, order);
+    const run = paired.head.length + 1;
+    for (const side of order)
+      paired[side].push(...(pair?.[side].rows ?? []).map((row) => ({ ...row, run })));
+    return pair;
+  };
+}
+
+function addUninterruptedRuns(measure: MeasurePair, head: MeasuredRunOptions): MeasurePair {
+  return async (order, step) => {
+    const pair = await measure(order, step);
+    if (pair === undefined || step.runs > UNINTERRUPTED_RUNS) return pair;
+    const uninterrupted = await measureRun(head);
+    return uninterrupted && { ...pair, uninterrupted };
+  };
 }
 
 function explainSharingObstacle(
@@ -129,7 +179,12 @@ async function runSequentially(
 }
 
 function toPair(results: InterleavedPair | undefined): Pair | undefined {
-  return results && { base: toRunSet(results.base), head: toRunSet(results.head) };
+  if (results === undefined) return undefined;
+  // The gate slices both versions alike, although a run that is too short does not record it.
+  const omitSlices = (row: Row) => (suitsSlices(row) ? { ...row, slices: undefined } : row);
+  const read = (result: Result) =>
+    toRunSet(results.isInterleaved ? { ...result, rows: result.rows.map(omitSlices) } : result);
+  return { base: read(results.base), head: read(results.head) };
 }
 
 function beginWith(first: Pair | undefined, measure: MeasurePair): MeasurePair {
@@ -162,11 +217,4 @@ function changeArgs(
     isChecked: true,
   });
   return { base: apply("base"), head: apply("head") };
-}
-
-/** On one core, the waits of one version for a device, a server or a schedule help the other. */
-function isBoundByProcessor({ target = "engine", cluster, loop, durability, cores }: Row): boolean {
-  const isBuffered = durability === "memory" || durability === "os";
-  const isEngine = target === "engine" && cluster === undefined;
-  return isEngine && loop.kind === "closed" && isBuffered && (cores ?? 1) === 1;
 }

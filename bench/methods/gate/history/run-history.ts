@@ -9,11 +9,25 @@
 
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { isTraceSubject, TRACE_SETTING } from "../../../../reports/stored/gate-keys.ts";
+import {
+  dependsOnSlices,
+  type MetricDefinition,
+} from "../../../../reports/analysis/metrics/revisions.ts";
+import {
+  inferSlicedSubjects,
+  isTraceSubject,
+  TRACE_SETTING,
+} from "../../../../reports/stored/gate-keys.ts";
 import { isSameRedacted } from "../../../system/redaction.ts";
 import { addUncertainLabels } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
-import { findStoredMetric, isExternalSet, isSpeedMetric, type RunSet } from "../run-set.ts";
+import {
+  findStoredMetric,
+  getMetric,
+  isExternalSet,
+  isSpeedMetric,
+  type RunSet,
+} from "../run-set.ts";
 import { alignTrace } from "../traces.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
@@ -76,11 +90,16 @@ const TABLES = `
   PRAGMA application_id = ${APPLICATION_ID};
   PRAGMA user_version = ${FORMAT_VERSION};`;
 
-/** The last condition of a metric with `isRedefined`. Earlier releases begin a new series at it. */
-const REDEFINED = "second definition";
+/** These conditions give a metric's definition. Earlier releases begin a new series at them. */
+const DEFINITIONS: ReadonlyMap<string, MetricDefinition> = new Map([
+  ["second definition", { revision: 2 }],
+  ["third definition", { revision: 3 }],
+  ["in time slices", { isSliced: true }],
+  ["uninterrupted", { isSliced: false }],
+]);
 
 /** One metric of a result, for one store and benchmark. */
-export interface StoredMetric {
+export interface StoredMetric extends MetricDefinition {
   readonly startedAt: string;
   /** Empty when the result has no commit. */
   readonly commit: string;
@@ -96,7 +115,6 @@ export interface StoredMetric {
   readonly metricName: string;
   readonly runs: readonly number[];
   readonly adapters?: RunSet["adapters"];
-  readonly isRedefined?: true;
   readonly isHeldUp?: true;
   /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
   readonly labels?: ReadonlyMap<string, string>;
@@ -146,10 +164,16 @@ export function readHistory(file: string): StoredMetric[] {
     const configurations = texts.map((text) => JSON.parse(text));
     const adapters = readAdapters(database);
     const heldUp = readHeldUpMetrics(database);
+    const inferred = new Map(
+      [...Map.groupBy(rows, ({ id }) => id)].map(([id, own]) => [id, inferSlices(own)]),
+    );
     return rows
       .filter(({ metricName }) => known.has(metricName))
       .map(({ id, position, file, ...row }) => ({
         ...row,
+        ...(inferred.get(id)!.has(row.subject) &&
+          dependsOnSlices(getMetric(row)) && { isSliced: true }),
+        // A recorded definition replaces the inferred one.
         ...splitDefinition(row.conditions),
         configuration: alignStoredTrace(row, configurations),
         runs: JSON.parse(row.runs) as number[],
@@ -160,9 +184,22 @@ export function readHistory(file: string): StoredMetric[] {
   });
 }
 
-function splitDefinition(conditions: string): Pick<StoredMetric, "conditions" | "isRedefined"> {
-  if (!conditions.endsWith(`"${REDEFINED}"]`)) return { conditions };
-  return { conditions: JSON.stringify(JSON.parse(conditions).slice(0, -1)), isRedefined: true };
+function inferSlices(result: readonly Pick<StoredMetric, "subject" | "conditions">[]): Set<string> {
+  const texts = [...new Map(result.map(({ subject, conditions }) => [subject, conditions]))];
+  return inferSlicedSubjects(new Map(texts.map(([subject, text]) => [subject, JSON.parse(text)])));
+}
+
+function splitDefinition(stored: string): MetricDefinition & Pick<StoredMetric, "conditions"> {
+  const texts: string[] = JSON.parse(stored);
+  const conditions = JSON.stringify(texts.filter((text) => !DEFINITIONS.has(text)));
+  return Object.assign({ conditions }, ...texts.map((text) => DEFINITIONS.get(text)));
+}
+
+function formatDefinition({ revision, isSliced }: MetricDefinition): string[] {
+  return [...DEFINITIONS].flatMap(([text, part]) => {
+    const applies = part.revision ? part.revision === revision : part.isSliced === isSliced;
+    return applies ? text : [];
+  });
 }
 
 function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> {
@@ -210,15 +247,13 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
   });
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
-  for (const [
-    position,
-    { of: subject, metricName, conditions, values, failed, isRedefined, isHeldUp },
-  ] of metrics.entries()) {
+  for (const [position, runs] of metrics.entries()) {
+    const { of: subject, metricName, conditions, values, failed, isHeldUp } = runs;
     // `failed` says how the values account for failed operations. The extra condition separates
     // results that exclude them from the results of older versions, which include them in the
     // throughput.
     const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
-    if (isRedefined) extraConditions.push(REDEFINED);
+    extraConditions.push(...formatDefinition(runs));
     const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
     (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
       lastInsertRowid,

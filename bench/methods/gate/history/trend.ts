@@ -271,7 +271,9 @@ function analyzeMetric(
   const trend = checkSameWork(find(metricName)!, series.get(metricName)!, options.recent);
   const { gap } = series.get(metricName)!.at(-1)!;
   if (gap && trend.isCurrent && trend.verdict === "insufficient") {
-    return { ...trend, notes: [gap], isBlocking: true };
+    // By default the settled rate only adds to the plain one, whose own series may go on.
+    const isOptional = options.wanted === undefined && metricName === SETTLED_OPS_PER_SEC.name;
+    return { ...trend, notes: [gap], ...(!isOptional && { isBlocking: true }) };
   }
   if (isHeldUp(trend, series.get(metricName)!)) return withholdVerdict(trend, HELD_UP);
   const rates = series.get(OPS_PER_SEC.name) ?? [];

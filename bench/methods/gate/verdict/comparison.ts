@@ -329,12 +329,9 @@ type MetricStatistics = Omit<MetricVerdict, "verdict">;
 type MetricOutcome = Pick<MetricVerdict, "verdict"> & Partial<MetricVerdict>;
 
 /** Checks head against the metric's limits. Returns undefined if they do not decide the verdict. */
-function checkLimits({
-  head,
-  limits = [],
-  isLimitOnly,
-  gap,
-}: MetricStatistics): MetricOutcome | undefined {
+function checkLimits(statistics: MetricStatistics): MetricOutcome | undefined {
+  const { limits = [], isLimitOnly, gap } = statistics;
+  const head = statistics.limitRuns ?? statistics.head;
   if (limits.length === 0 || head.values.length === 0) return undefined;
   const { count, limitsEachRun } = getMetric(head);
   const value = (limitsEachRun ? findWorst(head) : summarizeRuns(head))!;

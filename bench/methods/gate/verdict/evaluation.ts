@@ -9,7 +9,6 @@ import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
-import { FORMER_DEFINITION } from "../../../../reports/analysis/metrics/revisions.ts";
 import {
   adoptDetails,
   listUncomparedDetails,
@@ -24,7 +23,7 @@ import {
   omitTraceMappings,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
-import { explainUnlikeClients } from "../client-changes.ts";
+import { explainUnlikeClients, explainUnlikeDefinitions } from "../client-changes.ts";
 import type { ExcludedRun } from "../excluded-runs.ts";
 import { describeSource } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
@@ -35,6 +34,7 @@ import {
   getOutputFormat,
   isExternalSet,
   type MetricRuns,
+  mergeRuns,
   type RunSet,
   summarizeRuns,
 } from "../run-set.ts";
@@ -85,6 +85,8 @@ export interface GateEvaluationOptions extends SelectionOptions {
   readonly allowDifferent: boolean;
   /** Restricts the selected metrics to these names; the default is all. */
   readonly only?: ReadonlySet<string>;
+  /** The runs of head for its absolute limits, if its other runs were in time slices. */
+  readonly uninterrupted?: readonly RunSet[];
 }
 
 /**
@@ -98,7 +100,7 @@ export function evaluateRunSets(
   options: GateEvaluationOptions,
 ): GateEvaluation {
   const base = alignBase(givenBase, head);
-  const { only, wanted = getRequestedMetrics(head) } = options;
+  const { only, uninterrupted = [], wanted = getRequestedMetrics(head) } = options;
   if (isExternalSet(base) !== isExternalSet(head)) {
     const problem = `base is ${describeSource(base)}, and head is ${describeSource(head)}`;
     const advice = "their durability and method may differ, so measure both with one tool";
@@ -106,7 +108,7 @@ export function evaluateRunSets(
   }
   const { pairs: chosen, notes: omissions } = selectGateMetrics(base, head, wanted, options);
   const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
-  const defined = selected.map(separateDefinitions);
+  const defined = selected.map((pair) => moveLimits(separateDefinitions(pair), uninterrupted));
   const pairs = options.allowDifferent ? defined : defined.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const differences = listDifferences(base, head, pairs);
@@ -160,10 +162,37 @@ export function evaluateRunSets(
 
 /** Withholds the verdict on a change of a metric if only one version has its new definition. */
 function separateDefinitions(pair: MetricPair): MetricPair {
-  const { base, head, isLimitOnly, isNew } = pair;
-  if (isLimitOnly || isNew || base.isRedefined === head.isRedefined) return pair;
-  const fix = "record a new baseline, or choose a base with this release of ringbench";
-  return { ...pair, gap: `not comparable: ${FORMER_DEFINITION}; ${fix}`, isIncomparable: true };
+  const gap = explainUnlikeDefinitions(pair);
+  if (gap === undefined || pair.isNew) return pair;
+  // A limit needs no base, whose values would be shown as a change.
+  if (pair.isLimitOnly) return omitBase(pair);
+  return { ...pair, gap, isIncomparable: true };
+}
+
+function omitBase(pair: MetricPair): MetricPair {
+  return { ...pair, base: { ...pair.base, values: [] } };
+}
+
+/**
+ * Time slices change both versions alike, which does no harm to a ratio, but does to a value. An
+ * error or a lost write has happened in any case, so its limit stays with the many paired runs.
+ */
+export function needsUninterruptedRuns({ head, limits = [] }: MetricPair): boolean {
+  return limits.length > 0 && head.wrongWork === undefined && getMetric(head).kind !== "outcome";
+}
+
+/** Moves the check of a metric's limits to the uninterrupted runs, if there are any. */
+function moveLimits(pair: MetricPair, uninterrupted: readonly RunSet[]): MetricPair {
+  if (uninterrupted.length === 0 || !needsUninterruptedRuns(pair)) return pair;
+  const { name, head, isLimitOnly } = pair;
+  const found = mergeRuns(uninterrupted).metrics.find((runs) => runs.name === name);
+  const limitRuns = { ...head, values: [], ...found, driverShare: head.driverShare };
+  const missing = uninterrupted.length - limitRuns.values.length;
+  const gap = missing > 0 && {
+    gap: `no usable ${head.metricName} in ${missing} of ${uninterrupted.length} uninterrupted runs`,
+  };
+  if (isLimitOnly || limitRuns.wrongWork) return omitBase({ ...pair, ...gap, head: limitRuns });
+  return { ...pair, ...gap, limitRuns };
 }
 
 /**
@@ -219,6 +248,7 @@ function correctForWorkDone(
     const reason = "the head version leaves compactions unfinished";
     return { ...metric, verdict: "insufficient", reason };
   }
+  if (explainUnlikeDefinitions(settled) !== undefined) return metric;
   // The plain and the settled rate share the noise of the same run, so a gap of half the minimum
   // change between them is already significant.
   const isPostponed = divideMedians(rate) / divideMedians(settled) > 1 + rules.minChange / 2;

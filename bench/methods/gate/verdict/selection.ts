@@ -12,6 +12,7 @@ import {
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
 import { explainStepMetric } from "../../claims/step-names.ts";
+import { explainUnlikeDefinitions } from "../client-changes.ts";
 import { describeHiddenCrash, listExternalDefaults } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
@@ -30,6 +31,8 @@ export interface MetricPair {
   readonly head: MetricRuns;
   /** Limits for head, the strictest first. */
   readonly limits?: readonly Limit[];
+  /** The runs on which the limits are checked, if they are not those of `head`. */
+  readonly limitRuns?: MetricRuns;
   /** Overrides `minChange` of the gate's rules. */
   readonly minChange?: number;
   /**
@@ -358,10 +361,12 @@ function selectDefaults(base: RunSet, head: RunSet, subjects: readonly string[])
       return settledRuns !== undefined && !isDeepStrictEqual(settledRuns.values, rate?.values);
     });
     if (!hasWrites) continue;
+    const pair = findPair(base, head, subject, settled);
     const gap =
-      describeGap("base", base, subject, settled) ?? describeGap("head", head, subject, settled);
-    if (gap === undefined)
-      pairs.push({ ...findPair(base, head, subject, settled)!, family: "settled" });
+      describeGap("base", base, subject, settled) ??
+      describeGap("head", head, subject, settled) ??
+      explainUnlikeDefinitions(pair!, `${settled} is not comparable`);
+    if (gap === undefined) pairs.push({ ...pair!, family: "settled" });
     else notes.push(`postponed compactions would go unnoticed in ${subject}: ${gap}`);
   }
   return { pairs, notes };
