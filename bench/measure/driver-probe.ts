@@ -4,7 +4,7 @@
 import type { measureOverhead } from "../../engines/drivers/overhead.ts";
 import type { EngineOptions, ExportedSettings } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { SuspendedProcess } from "../system/worker/suspended-process.ts";
+import { WorkerProcess } from "../system/worker/worker-process.ts";
 
 export type ProbeOptions = Partial<
   Pick<EngineOptions, "durability" | "cacheBytes" | "settings" | "scratch">
@@ -32,7 +32,7 @@ export function askDriver<Kind extends keyof DriverRequests>(
   ask: DriverRequests[Kind]["ask"],
   signal?: AbortSignal,
 ): Promise<DriverRequests[Kind]["answer"]> {
-  const worker = new SuspendedProcess<DriverRequests>(ENTRY, {}, {});
+  const worker = new WorkerProcess<DriverRequests>(ENTRY, {}, {});
   signal?.addEventListener("abort", () => void worker.kill());
   return worker.request(kind, ask).finally(() => worker.kill());
 }

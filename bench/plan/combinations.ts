@@ -391,7 +391,7 @@ function computeDefaultWarmup(operations: number): number {
 }
 
 /** Returns the operations to measure, 0 for as many as fit into the time, and to warm up. */
-function findDefaultLengths({ target, workload, load, sequence }: Combination) {
+function findDefaultLengths({ target, workload, load, sequence, faults }: Combination) {
   const { name, records, time } = workload;
   // As in db_bench, a fill writes each record once, and only steady workloads run for a time.
   const isLikeDbBench = sequence !== undefined || (isDbBenchmark(name) && name !== "mixgraph");
@@ -400,10 +400,14 @@ function findDefaultLengths({ target, workload, load, sequence }: Combination) {
   const operations = workload.operations ?? (isTimed ? 0 : count);
   // The start of a trace that is replayed in time is as much a part of it as the rest.
   if (load.speed !== undefined) return { operations, warmup: 0 };
-  if (operations > 0 || !isLikeDbBench)
-    return { operations, warmup: computeDefaultWarmup(operations) };
+  if (operations > 0) return { operations, warmup: computeDefaultWarmup(operations) };
+  const { offer } = buildLoad(load, target);
+  // Faults and changes of the rate keep their times, so a warm-up would hide the early ones.
+  const changes = Boolean(faults?.timeline.length) || (offer.kind === "open" && offer.change);
+  const isSteady = isSteadyWorkload(name) && !changes && target !== "sim";
+  if (!isLikeDbBench && !isSteady) return { operations, warmup: 0 };
   // A closed loop without think time offers an infinite rate, and so gets the longest warm-up.
-  const ratePerSec = computeOfferedRate(buildLoad(load, target).offer, load.clients);
+  const ratePerSec = computeOfferedRate(offer, load.clients);
   return { operations, warmup: computeDefaultWarmup((ratePerSec * time!) / 1000) };
 }
 

@@ -69,8 +69,10 @@ export function planRepeats(
   const trials: ExperimentTrial[] = [];
   const repeatMax = configurations.reduce((max, { repeat }) => Math.max(max, repeat), 0);
   for (let repeat = 1; repeat <= repeatMax; repeat++) {
-    for (const at of orderRepeat(protocol, configurations.length, { seed, repeat })) {
-      const configuration = configurations[at]!;
+    for (const [at, configuration] of orderRepeat([...configurations.entries()], {
+      seed,
+      repeat,
+    })) {
       if (repeat > configuration.repeat) continue;
       // Rows are sorted by index, which keeps the repeats of each workload together.
       const getIndex = (i: number) => firstIndexes[at]! + i * configuration.repeat + repeat - 1;

@@ -150,7 +150,7 @@ export interface PlannedLoad {
 }
 
 export interface PlannedRun extends PlannedLoad {
-  /** 0-based position in the plan before it is shuffled. */
+  /** 0-based position of its row in the result. */
   readonly index: number;
   /** 1-based number of the repeat. */
   readonly repeat: number;
@@ -211,8 +211,6 @@ export interface PlannedRun extends PlannedLoad {
   readonly keepsFailed?: boolean;
   /** Whether compactions pending from earlier writes may overlap with the run. Default: false. */
   readonly isUnsettled?: boolean;
-  /** Whether it may alternate with other stores in short time slices. Default: false. */
-  readonly allowsShortSlices?: boolean;
   /** Whether the run starts on a reopened store with nothing in the page cache. Default: false. */
   readonly cold?: boolean;
   /** Whether to check for stale reads and lost writes, which takes time. Default: true. */

@@ -17,7 +17,7 @@ export type SeedRule = Protocol["seeds"];
 /** The protocol of `run`, and of every other experiment in a file or a preset. */
 export const EXPERIMENT_PROTOCOL: Protocol = {
   seeds: "per-repeat",
-  order: "shuffled",
+  order: "rotated",
   store: "fresh",
   warmup: { by: "operations", rehearsal: "without-warmup" },
   stop: { after: "repeats", retriesFailed: true },
@@ -26,7 +26,6 @@ export const EXPERIMENT_PROTOCOL: Protocol = {
 /** The protocol of `engines`. */
 export const SUITE_PROTOCOL: Protocol = {
   ...EXPERIMENT_PROTOCOL,
-  order: "rotated",
   warmup: { by: "operations", rehearsal: "always" },
   stop: { after: "repeats", retriesFailed: false },
 };
@@ -50,7 +49,7 @@ export function createSideBySideProtocol(
 ): Protocol {
   return {
     seeds,
-    order: "together",
+    order: "rotated",
     store: "aged",
     warmup: { by: "time", seconds: warmupSeconds, untilSteady: true },
     stop: {
@@ -110,22 +109,10 @@ export function deriveSeed(rule: SeedRule, seed: number, repeat: number, index: 
   return stream.nextBelow(SEED_MAX);
 }
 
-/** Returns the positions of `count` configurations, in the order in which a repeat runs them. */
-export function orderRepeat(
-  { order }: Protocol,
-  count: number,
-  { seed, repeat }: TrialPosition,
-): number[] {
-  const shift = order === "rotated" ? (seed % count) + repeat - 1 : 0;
-  const positions = Array.from({ length: count }, (_, i) => (i + shift) % count);
-  if (order !== "shuffled") return positions;
-  // This is the Fisher-Yates shuffle.
-  const random = new Random(seed).split("order").split(repeat);
-  for (let last = count - 1; last > 0; last--) {
-    const other = random.nextBelow(last + 1);
-    [positions[last], positions[other]] = [positions[other]!, positions[last]!];
-  }
-  return positions;
+/** Returns the items in the order in which a repeat runs them, so that each comes first in turn. */
+export function orderRepeat<T>(items: readonly T[], { seed, repeat }: TrialPosition): T[] {
+  const shift = (seed % items.length) + repeat - 1;
+  return items.map((_, i) => items[(i + shift) % items.length]!);
 }
 
 /** Replaces the counts of a workload with the times of the protocol, if it has any. */
@@ -134,14 +121,7 @@ function applyLengths(run: PlannedRun, { warmup, stop }: Protocol): PlannedRun {
   const warmupSeconds = run.cold ? 0 : warmup.seconds;
   const seconds = stop.runSeconds * (stop.factors?.[run.workload.name] ?? 1);
   const lengths = { operations: 0, warmupOperations: 0, seconds, warmupSeconds };
-  const short = suitsShortSlices(run) && { allowsShortSlices: true };
-  return { ...run, ...short, workload: { ...run.workload, ...lengths } };
-}
-
-/** A fixed rate has a schedule, and the other settings make operations wait for the device. */
-export function suitsShortSlices({ offer, cold, memoryBytes, durability }: PlannedRun): boolean {
-  const isBuffered = durability === "memory" || durability === "os";
-  return offer.kind === "closed" && !cold && memoryBytes === undefined && isBuffered;
+  return { ...run, workload: { ...run.workload, ...lengths } };
 }
 
 function applyPasses(run: PlannedRun, passes: TracePasses | undefined): PlannedRun {

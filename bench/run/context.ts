@@ -8,6 +8,7 @@ import type { PlannedTrial } from "../plan/planned-run.ts";
 import type { WarningSink } from "../system/usage.ts";
 import type { Emit } from "./events.ts";
 import type { ExecuteTrial, LoadSource } from "./execute-trial.ts";
+import type { Interleaver } from "./interleaver.ts";
 
 export interface ExplainOptions {
   /** Whether V8 may inline functions in the profiled runs, as it does in the measured ones. */
@@ -27,6 +28,8 @@ export interface HostContext extends WarningSink {
   readonly timer: Timer;
   /** Replaces the executor in tests. */
   readonly executeTrial?: ExecuteTrial | undefined;
+  /** Present only in a version that `gate ab` has started. */
+  readonly interleaver?: Interleaver | undefined;
   /** Set if some trials are to be repeated under a profiler. */
   readonly onTrial?: ((measured: MeasuredTrial) => void) | undefined;
 }

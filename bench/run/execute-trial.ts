@@ -17,6 +17,7 @@ import type { RunTargetOptions } from "../targets/run-target.ts";
 import { executeAgeingTrial } from "./ageing/trial.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
 import { identifyCluster } from "./rounds/shared-cluster.ts";
+import type { Turns } from "./rounds/turns.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { VirtualRun } from "./worker/run-thread.ts";
 import { StepWatchdog } from "./worker/step-watchdog.ts";
@@ -36,6 +37,7 @@ interface TrialOptions extends WorkerOptions {
   readonly clock: Clock;
   readonly timer: Timer;
   readonly source?: LoadSource | undefined;
+  readonly turns: Turns;
 }
 
 /**
@@ -50,7 +52,7 @@ export type ExecuteTrial = (
 
 export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
   const [first] = trial.runs as [PlannedRun];
-  const { clock, timer, dataParent, source, timeSlices } = options;
+  const { clock, timer, dataParent, source, turns } = options;
   const environment = { ...source, clock, timer, dataParent };
   const isKilled = first.target === "process" && observer.onCrashCheck !== undefined;
   // A driver stays loaded, and a process can have only one runtime of Go and one RocksDB.
@@ -63,9 +65,9 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
     yield* executeInChildProcess(trial, observer, options);
   else if (trial.rounds === undefined) yield* executeRealTimeTrial(trial, observer, environment);
   else {
-    // The nodes start within a slice too, so that they disturb no other cluster.
-    using timeShare = timeSlices.join(identifyCluster(trial.runs));
-    await timeShare.nextSlice();
+    // The nodes start within a turn too, so that they disturb no other cluster.
+    using timeShare = turns.join(identifyCluster(trial.runs));
+    await timeShare.nextTurn();
     if (observer.signal.aborted) return;
     yield* executeRealTimeTrial(trial, { ...observer, timeShare }, environment);
   }

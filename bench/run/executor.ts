@@ -1,11 +1,11 @@
-// Creates the executors of a benchmark, whose trials share the machine in time slices.
+// Creates the executors of a benchmark, which surround each trial with its checks.
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planSingleRun } from "../plan/protocol.ts";
-import { GateLink, readGateOrder } from "../system/gate-link.ts";
+import { readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { isUnplannedExit } from "../system/store-error.ts";
 import { executeRivalTrial } from "../targets/rival-target.ts";
@@ -15,16 +15,15 @@ import { type CheckedTrial, Checks } from "./checks/checks.ts";
 import type { HostContext } from "./context.ts";
 import { awaitSingleRow, type ExecuteRun, executeOnSameDataSet } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
+import { Turns } from "./rounds/turns.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { PlainFallback, type Sharing } from "./slices/plain-fallback.ts";
-import { TimeSliceScheduler } from "./slices/time-slices.ts";
 import type { KeptStores } from "./stores/kept-stores.ts";
 import { isKeptByUser } from "./stores/store-state.ts";
 
 export interface ExecutorOptions {
   /** The parent of the temporary data directories. */
   readonly dataParent: string;
-  /** Seeds the random order in which trials get their time slices. Default: 0. */
+  /** Seeds the kept stores, and the order in which clusters take turns. Default: 0. */
   readonly seed?: number;
   /** The remote load generators, and the credentials for a running cluster. */
   readonly source?: LoadSource | undefined;
@@ -64,14 +63,11 @@ export interface Executor extends ExecuteSteps {
   prepare(trial: PlannedTrial, observer: RunObserver): Promise<void>;
 }
 
-/** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
 export function createExecutor(context: HostContext, options: ExecutorOptions): Executor {
-  const { clock, timer, onTrial, executeTrial: execute = executeTrial } = context;
+  const { clock, timer, onTrial, interleaver, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
   const { dataParent, source } = options;
-  const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
-  const gate = GateLink.connect();
-  const fallback = new PlainFallback({ timeSlices, gate });
+  const turns = new Turns(new Random(seed).split("turns"));
   const checks = new Checks();
   const describe = (trial: PlannedTrial, observer: RunObserver, opened?: OpenedStore) => {
     const executeAside = (aside: PlannedTrial, crashObserver?: CrashObserver) => {
@@ -79,7 +75,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       const silent = { ...crashObserver, signal: observer.signal, progress: SILENT_PROGRESS };
       // A substitute stands only for measured trials, since the others may end with a kill.
       const executeWith = aside.isUnmeasured ? executeTrial : execute;
-      return executeWith(aside, silent, { dataParent, clock, timer, timeSlices });
+      return executeWith(aside, silent, { dataParent, clock, timer, turns });
     };
     const isKept = stores !== undefined || isKeptByUser(trial.kept);
     const origin = opened ? "opened" : isKept ? "kept" : "own";
@@ -93,15 +89,15 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     const checked = describe(trial, observer);
     const check = async () => {
       if (!hasChecks || !checks.isDue(checked)) return;
-      const work = () => checks.before(checked).then(() => ({}));
-      await (gate?.runSlice(true, work) ?? work());
+      const work = () => checks.before(checked);
+      await (interleaver?.runUntimed(work) ?? work());
     };
     // The trials of a batch, and simulations, call this at the same time.
     lastCheck = lastCheck.then(check, check);
     await lastCheck;
   };
-  const executeShared = (trial: PlannedTrial, observer: RunObserver, sharing: Sharing) => {
-    const trialOptions = { ...shared, ...sharing, clock, timer, group: findGroup?.(trial) };
+  const executeOnStore = (trial: PlannedTrial, observer: RunObserver) => {
+    const trialOptions = { ...shared, turns, interleaver, clock, timer, group: findGroup?.(trial) };
     const executeOne = (part: PlannedTrial) => {
       const sparing = isKeptByUser(part.kept) && { onCrashCheck: undefined };
       return execute(part, { ...observer, ...sparing }, trialOptions);
@@ -124,9 +120,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
     const crashObserver = mayEnd ? checks.observe(checked) : undefined;
     const measuring = opened
       ? executeOnSameDataSet(opened.target, trial.runs, observer)
-      : fallback.execute(trial, { ...observer, ...crashObserver }, (...args) => {
-          return executeShared(trial, ...args);
-        });
+      : executeOnStore(trial, { ...observer, ...crashObserver });
     if (crashObserver === undefined) for await (const row of measuring) yield finish(row);
     else yield* holdRows(measuring, observer.signal, finish);
   };

@@ -21,7 +21,7 @@ import type { TrialKey } from "./journal/journal.ts";
 import { type LabelRow, type ProgressName, planProgressNames } from "./progress-names.ts";
 import { markFoundKeys } from "./rows/found-keys.ts";
 import type { RunObserver } from "./run-observer.ts";
-import { type Demand, estimateDemand, type Scheduler } from "./scheduler.ts";
+import type { Scheduler } from "./scheduler.ts";
 import { driveTrials, type TrialRequest } from "./trial-driver.ts";
 
 export interface MeasuredRow {
@@ -30,7 +30,7 @@ export interface MeasuredRow {
 }
 
 export interface PlanOutcome {
-  /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
+  /** The rows in the order of their indexes, in which repeats are adjacent. */
   readonly rows: readonly Row[];
   /** The planned run of each row. */
   readonly runs: readonly ExperimentRun[];
@@ -143,7 +143,6 @@ function requestTrial(
     search,
     estimated: settings.rival === undefined ? runs : [],
     key: identify(trial),
-    demand: findDemand(trial),
     isCancelled: () => failed.has(configuration),
     observe(observer) {
       const progress = withFactors(observer.progress, { engine: settings.engine, factors });
@@ -166,18 +165,6 @@ function requestTrial(
       });
     },
   };
-}
-
-/** Engines with the same workloads share the machine in time slices. Other stores run alone. */
-function findDemand({ runs, configuration }: ExperimentTrial): Demand | undefined {
-  const { settings, search } = configuration;
-  if (settings.target !== "engine" || settings.rival || search) return undefined;
-  // A wait for other trials is a pause too. These runs have no slices, and so no check that would
-  // show what an engine gains from it.
-  const isUnsliced = runs.some(({ offer, cores }) => offer.kind === "open" || cores !== undefined);
-  if (isUnsliced) return undefined;
-  const { repeat, split, sequence } = runs[0]!;
-  return estimateDemand(settings, JSON.stringify([repeat, split, sequence?.workloads]));
 }
 
 function labelByFactors(row: Row, { factors, split, workload, as }: ExperimentRun): Row {

@@ -4,14 +4,14 @@ import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { RowCheck } from "../../reports/model/row/checks.ts";
 import type { RunFindings } from "../explain/run-explainer.ts";
 import type { SavedKey } from "../measure/checks/key-sample.ts";
+import type { Pacer } from "../measure/pacer.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { LiveState, Watch } from "../measure/record/watch.ts";
 import type { Settle } from "../measure/result.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
-import type { TimeShare } from "./slices/time-slices.ts";
-import type { PauseRule } from "./slices/unpaused-check.ts";
+import type { TimeShare } from "./rounds/turns.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -28,8 +28,8 @@ export interface RunObserver {
    * Waits for the store's background work, such as compactions, before and after the measured part.
    */
   readonly settle?: Settle;
-  /** Lets the measured part of a run alternate with other stores. */
-  readonly slices?: RunSlices;
+  /** Present only under `gate ab` (interleaver.ts). */
+  readonly interleave?: Pacer["interleave"];
   /** Lets the rounds of a cluster alternate with those of other clusters. */
   readonly timeShare?: TimeShare;
   /** Called after each run. */
@@ -68,18 +68,6 @@ export interface LastWrites {
   /** The folder of the store, if it was in the killed process. */
   readonly dir: string | undefined;
   readonly activity: StoreActivity;
-}
-
-/** Divides a measured part into slices (slices/slicer.ts). */
-export interface RunSlices {
-  /** Whether no other store is waiting, so that the run needs no slices. */
-  readonly isAlone: boolean;
-  /** Resolves when all stores are ready. `isShort` asks for slices of milliseconds. */
-  prepare(isShort: boolean, isWriting: boolean): Promise<void>;
-  /** Without a check, every slice ends with a pause. */
-  begin(countOperations: () => number, check?: PauseRule): void;
-  /** Returns the number of slices. */
-  end(): number;
 }
 
 /** The workload file whose steps are running, and the time that one step may take. */

@@ -3,8 +3,7 @@
 //  1. The stopping rule decides whether another round of trials is needed.
 //  2. Trials that are recorded in the journal are not run again.
 //  3. Real-time trials run in the order of their round, so that each has exclusive use of the
-//     machine. Trials of the same group alternate in time slices, as far as the machine's capacity
-//     allows, and start each run together.
+//     machine. Only loads, and clusters that take turns, form batches that run at the same time.
 //  4. Virtual-time trials run last and concurrently, because machine load does not affect them.
 //  5. Under a deadline, a round begins only if it is expected to end in time. One that does not is
 //     stopped, and counts for no store, because stores are compared round by round.
@@ -13,7 +12,6 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
-import type { RunWorkload } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
 import type { ExecuteRun } from "./execute-run.ts";
@@ -46,24 +44,6 @@ export interface Demand {
   readonly bytes: number;
   /** The size of its data, which a memory limit does not reduce. Default: 0. */
   readonly diskBytes?: number;
-}
-
-interface DemandSettings {
-  readonly workload: Pick<RunWorkload, "records" | "valueBytes">;
-  readonly cacheBytes: number;
-  readonly memoryBytes?: number | undefined;
-}
-
-/**
- * Estimates the memory and disk that a run's store needs. Runs of equal workloads get the same
- * group.
- * @param scope separates trials that must not run together even though their workloads are equal
- */
-export function estimateDemand(run: DemandSettings, scope = ""): Demand {
-  const { workload, cacheBytes, memoryBytes } = run;
-  const diskBytes = workload.records * workload.valueBytes;
-  const bytes = memoryBytes ?? diskBytes + cacheBytes;
-  return { group: JSON.stringify([scope, workload]), bytes, diskBytes };
 }
 
 export interface TrialResult<T extends Trial = Trial> {

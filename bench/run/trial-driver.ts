@@ -25,11 +25,6 @@ export interface TrialRequest extends Pick<Trial, "key" | "demand"> {
   readonly estimated?: readonly EstimatedRun[];
   /** If present, the only run is repeated until this search has found its rate. */
   readonly search?: Configuration["search"];
-  /**
-   * The position of each run among those of the round. A trial waits while the others make a run
-   * that it lacks, so that all make the next one during the same period. Default: 0, 1, 2, ...
-   */
-  readonly positions?: readonly number[];
   /** Whether a row that fails the check of its clock is an error. Default: false. */
   readonly rejectsInvalid?: boolean;
   /** Returns true if the trial is no longer wanted, as after a failure of its store. */
@@ -99,10 +94,9 @@ async function* executeRequest(
     yield 0;
     await store.prepare?.(planned, observer, execute);
     yield 0;
-    yield* listWaits(request, 0);
     for await (const measured of executeRuns(request, observer, execute)) {
       if (measured === undefined) {
-        yield* [++heldCount, ...listWaits(request, heldCount)];
+        yield ++heldCount;
         continue;
       }
       if (measured.invalid && request.rejectsInvalid) throw new InvalidRowError(measured);
@@ -110,7 +104,6 @@ async function* executeRequest(
       if (row === undefined) continue;
       rows.push(row);
       yield row;
-      if (heldCount === 0) yield* listWaits(request, rows.length);
     }
     await request.onRows?.(rows, observer);
   } catch (error) {
@@ -119,11 +112,6 @@ async function* executeRequest(
   } finally {
     observer[Symbol.dispose]?.();
   }
-}
-
-function listWaits({ positions = [] }: TrialRequest, runIndex: number): number[] {
-  const skipped = (positions[runIndex] ?? 0) - (positions[runIndex - 1] ?? -1) - 1;
-  return Array.from({ length: Math.max(0, skipped) }, () => runIndex);
 }
 
 async function* executeRuns(

@@ -46,28 +46,6 @@ function syncPath(file: string, sync: Sync): void {
   }
 }
 
-const READ_BYTES = 256 * 1024;
-
-/** Reads all files, so that they are in the page cache. */
-export function readIntoPageCache(dir: string): void {
-  const buffer = Buffer.allocUnsafe(READ_BYTES);
-  for (const file of listFilesRecursively(dir)) {
-    try {
-      const descriptor = fs.openSync(file, "r");
-      try {
-        // An lmdb map is a sparse file, whose length may be far beyond its data.
-        const allocatedBytes = fs.fstatSync(descriptor).blocks * 512;
-        for (let at = 0; at < allocatedBytes; at += READ_BYTES)
-          fs.readSync(descriptor, buffer, 0, READ_BYTES, at);
-      } finally {
-        fs.closeSync(descriptor);
-      }
-    } catch {
-      // The engine reports a file that it cannot read itself.
-    }
-  }
-}
-
 export interface DiskUsage {
   /** The blocks of all files, as `du` counts them. */
   readonly allocatedBytes: number;

@@ -24,7 +24,7 @@ export interface SliceRequest {
   readonly stage: number;
   /** Whether nothing is timed, so that both versions may run at once. */
   readonly isUntimed: boolean;
-  /** The core on which the last slice ended (slices/same-core.ts). */
+  /** The core on which the last slice ended (methods/gate/slices/same-core.ts). */
   readonly core?: number | undefined;
 }
 
@@ -70,11 +70,6 @@ export class GateLink {
       // Whatever follows may be a measurement that is not sliced.
       if (isUntimed) await this.#request({ stage, isUntimed: false });
     }
-  }
-
-  /** Counts a run that was made without slices, to stay in step with the other version. */
-  skipRun(): void {
-    this.#finishedRuns++;
   }
 
   /** Without a gate there is nothing to wait for. */

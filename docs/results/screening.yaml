@@ -1,5 +1,5 @@
 # Measures the profiles of three LSM trees with one client and no syncs, to choose those of the
-# published experiments. Each engine has its own parts, so that its profiles alternate in time slices.
+# published experiments. Each engine has its own parts, so that its profiles run close together.
 #
 # The fastest profile or combination is used if it gains at least 5 % over the defaults. The runs
 # are few and short, so a gain below 20 % may be chance.

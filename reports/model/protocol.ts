@@ -11,8 +11,8 @@ export const protocolSchema = z.object({
    */
   seeds: z.enum(["per-repeat", "per-run", "constant", "consecutive"]),
   /**
-   * The order of the trials in a repeat: a new random one, the previous one moved by one position,
-   * or all at once in time slices, whatever their size.
+   * The order of the trials in a repeat: the previous one moved by one position. Earlier releases
+   * also had a new random one, or ran all trials at once in time slices.
    */
   order: z.enum(["shuffled", "rotated", "together"]),
   /** `fresh`: each trial has a new store. `aged`: it reopens one that another process left. */

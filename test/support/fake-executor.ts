@@ -20,14 +20,14 @@ import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
 import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
 import { executeInRounds, identifyCluster } from "../../bench/run/rounds/shared-cluster.ts";
-import { Slicer } from "../../bench/run/slices/slicer.ts";
+import { withSettling } from "../../bench/run/stores/settle.ts";
 import { markStoreClosed, markStoreOpen } from "../../bench/run/stores/store-state.ts";
 import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
 import { describeClusterForRows } from "../../bench/targets/row-names.ts";
 import { describeEngineForRows, type RunTarget } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
-import type { Clock } from "../../engines/storage/machine.ts";
+import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import { COSTS_REVISION } from "../../reports/analysis/metrics/revisions.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { OperationKind } from "../../workloads/workload.ts";
@@ -73,7 +73,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
     if (trial.runs[0]!.target === "computed") return yield* executeTrial(trial, observer, host);
     const { rounds } = trial;
     if (rounds !== undefined) {
-      using timeShare = host.timeSlices.join(identifyCluster(trial.runs));
+      using timeShare = host.turns.join(identifyCluster(trial.runs));
       const target = await createTarget(trial.runs[0]!, host.dataParent, false, options);
       let count = 0;
       for await (const row of executeInRounds(
@@ -122,25 +122,18 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 }
 
 /**
- * Runs trials of engines in this process, one after the other, and all other trials as usual. There
- * are no memory limits, trials do not alternate in time slices, and the store of a sample trial is
- * closed instead of killed.
+ * Runs trials of engines in this process, and all other trials as usual. There are no memory
+ * limits, and an aged store is closed instead of killed.
  */
 export const executeInProcessWithRehearsal: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
-  const { timeSlices, dataParent } = host;
-  const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.runs[0]);
-  const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
-  const rows = executeRealTimeTrial(trial, { ...observer, settle: slicer.settle }, realTimeHost);
-  try {
-    for (;;) {
-      const step = await timeSlices.runInSlices(() => rows.next());
-      if (step.done) return;
-      yield step.value;
-    }
-  } finally {
-    await rows.return();
-  }
+  const { dataParent } = host;
+  const settling = withSettling(observer, trial.kept?.dir ?? dataParent, !!trial.runs[0]!.isAged);
+  yield* executeRealTimeTrial(trial, settling, {
+    clock: systemClock,
+    timer: systemTimer,
+    dataParent,
+  });
 };
 
 /** Also skips the rehearsal of an engine, a warm-up run that only improves the measured values. */

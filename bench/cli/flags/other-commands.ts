@@ -19,7 +19,7 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--records": "use --data, the total size of the records",
     "--benchmarks --suite": `use --workload for one workload; for a sequence, ${ENGINES}`,
     "--speed": `its short trials cannot keep the times of a trace; use --rate, or ${ENGINES}`,
-    "--rival --db-bench": `another program cannot run in its time slices; ${ENGINES}`,
+    "--rival --db-bench": `another program cannot continue its stores; ${ENGINES}`,
     "--nodes": `it kills each store after a trial; to compare clusters, ${ENGINES}`,
     "--shard": `each round depends on the last; for shards, ${IN_EXPERIMENT}`,
   },

@@ -18,10 +18,12 @@ import type { Outcome } from "../../run/lifecycle.ts";
 import { describeFailedRows } from "../../run/rows/failed-rows.ts";
 import type { FileSpec } from "../../spec/fields.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
+import { GateLink } from "../../system/gate-link.ts";
 import { isPipe } from "../../system/input/piped-traces.ts";
 import { refusePlaceholders } from "../../system/placeholders.ts";
 import { hideSecrets, redactDocument } from "../../system/redaction.ts";
 import { Exit, InterruptedBuildError } from "../../system/usage.ts";
+import { createInterleaver } from "../commands/gate/interleaver.ts";
 import type { CliContext } from "../context.ts";
 import { readExplainFlags } from "../flags/explain-flags.ts";
 import { listGivenFlags } from "../flags/given-flags.ts";
@@ -102,8 +104,10 @@ export async function runMeasuringCommand<Details>(
   const terminal = createTerminal(context, display);
   const interrupt = new Interrupt(terminal);
   let startNs = context.clock.now();
+  const gate = GateLink.connect();
   const benchContext: BenchContext = {
     ...context,
+    interleaver: gate && createInterleaver(gate),
     out: measuring.out,
     explain,
     signal: interrupt.signal,

@@ -2,14 +2,14 @@
 // time, but the next ones already load their modules, which takes longer than their work.
 
 import { DataDir, makeFolders } from "../../system/data-dir.ts";
-import { SuspendedProcess } from "../../system/worker/suspended-process.ts";
+import { WorkerProcess } from "../../system/worker/worker-process.ts";
 import { systemTimer } from "../time/timer.ts";
 import type { BatchRequests, BatchTask } from "./messages.ts";
 
 const ENTRY = new URL("./worker-entry.ts", import.meta.url);
 const SPARES = 2;
 
-type Worker = SuspendedProcess<BatchRequests>;
+type Worker = WorkerProcess<BatchRequests>;
 
 interface BatchWorkersOptions {
   readonly dataParent: string;
@@ -65,7 +65,8 @@ export class BatchWorkers implements AsyncDisposable {
   }
 
   #start(): Worker {
-    return new SuspendedProcess(ENTRY, this.#task, { hasHelpers: true });
+    // No timer of the engine may save its writes between the last request and the kill.
+    return new WorkerProcess(ENTRY, this.#task, { hasHelpers: true, suspends: true });
   }
 
   readonly #stop = (): void => {

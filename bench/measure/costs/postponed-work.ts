@@ -20,7 +20,7 @@ export function chargePostponedWork(
   elapsedNs: number,
   debts: readonly number[],
 ): Settling {
-  const hasKeptUp = debts.slice(START_FRACTION * debts.length).includes(0);
+  const hasKeptUp = debts.slice(Math.ceil(START_FRACTION * debts.length)).includes(0);
   const growth = debts.length < 2 ? share : Math.max(0, 1 - debts[0]! / debts.at(-1)!);
   const findExcessNs = (ns: number) => Math.max(0, share * ns - elapsedNs);
   return {

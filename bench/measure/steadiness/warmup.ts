@@ -60,8 +60,7 @@ export class WarmupCheck {
   #startNs: number | undefined;
   /** The logarithm of the rate in each window. */
   readonly #rates: number[] = [];
-  /** The counts at the start of the first window, and at the end of each. */
-  readonly #counts: WarmupCounts[] = [];
+  #last: WarmupCounts | undefined;
 
   constructor(plan: WarmupPlan) {
     this.#plan = plan;
@@ -74,9 +73,9 @@ export class WarmupCheck {
   add(counts: WarmupCounts): boolean {
     const { ns, operations, writes } = counts;
     this.#startNs ??= ns;
-    const last = this.#counts.at(-1);
+    const last = this.#last;
     if (last !== undefined && operations === last.operations) return false;
-    this.#counts.push(counts);
+    this.#last = counts;
     if (last === undefined) return false;
     this.#rates.push(Math.log((operations - last.operations) / (ns - last.ns)));
     const isWriting = !this.#plan.isWarmForWrites && isWritingMuch(writes, operations);
@@ -93,15 +92,6 @@ export class WarmupCheck {
       isDone(records, WRITES_PER_RECORD) &&
       isDone(Math.min(cachedRecords, records), WRITES_PER_CACHED_RECORD);
     return isSteady && (!isWriting || hasWritten);
-  }
-
-  /** The rate in the last third of the windows; undefined if there is none. */
-  get finalOpsPerSec(): number | undefined {
-    const windows = this.#rates.length;
-    if (windows === 0) return undefined;
-    const from = this.#counts[windows - Math.ceil(windows / 3)]!;
-    const to = this.#counts[windows]!;
-    return (1e9 * (to.operations - from.operations)) / (to.ns - from.ns);
   }
 
   /** Whether the warm-up was long enough to tell if its rate was steady. */

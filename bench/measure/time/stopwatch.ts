@@ -19,25 +19,6 @@ export interface ReferenceClocks {
 /** The reference clocks for a measurement that is never suspended. */
 export const RAW_REFERENCE: ReferenceClocks = { lower: rawClock, upper: rawClock };
 
-/** A raw clock that excludes the time between `stop` and `start`. */
-export class StoppableClock implements Clock {
-  #excludedNs = 0;
-  #stoppedAtNs: number | undefined;
-
-  now(): number {
-    return (this.#stoppedAtNs ?? rawClock.now()) - this.#excludedNs;
-  }
-
-  stop(): void {
-    this.#stoppedAtNs ??= rawClock.now();
-  }
-
-  start(): void {
-    if (this.#stoppedAtNs !== undefined) this.#excludedNs += rawClock.now() - this.#stoppedAtNs;
-    this.#stoppedAtNs = undefined;
-  }
-}
-
 /** The clocks may differ by this fraction of the elapsed time, plus ROUNDING_NS. */
 const TOLERANCE = 0.01;
 const ROUNDING_NS = 1000;

@@ -340,9 +340,7 @@ async function answerOne(
   const { engines, scale } = question;
   const { onLoad } = timetable;
   const timesEveryReopen = question.requirements.some(({ metric }) => metric === REOPEN);
-  // Timers fall due in each pause, so more operations of a slice wait for one than in real use.
-  const isUnsliced = question.requirements.some(({ metric }) => metric.kind === "latency");
-  const host = { session, scheduler, deadline, onLoad, timesEveryReopen, isUnsliced };
+  const host = { session, scheduler, deadline, onLoad, timesEveryReopen };
   const options = { ...toTrialSettings(question, session), ...host };
   try {
     if (deadline !== undefined && deadline.remainingMs < computeLowerBoundMs(question)) {

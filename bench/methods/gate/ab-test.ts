@@ -17,7 +17,6 @@
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
 
-import { listFavoured } from "../../../reports/analysis/slice-agreement.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import {
   type AbTestOptions,
@@ -28,6 +27,7 @@ import {
   type Side,
 } from "./round.ts";
 import { getMetric, type RunSet } from "./run-set.ts";
+import { isFavoured } from "./slices/favoured.ts";
 import {
   computeRegression,
   type GateRules,
@@ -110,9 +110,8 @@ function findFavouredHead({ base, head }: PairedRows, margin: number): string | 
   const names = new Set(head.filter(({ slices }) => slices).map(name));
   const found = [...names].find((wanted) => {
     const select = (rows: readonly Row[]) => rows.filter((row) => name(row) === wanted);
-    const stores = new Map([base, head].map((rows) => [rows, select(rows)]));
-    const favoured = listFavoured(stores, { margin, errorRate: LIKELY_ALPHA / names.size });
-    return favoured.some(({ store }) => store === head);
+    const errorRate = LIKELY_ALPHA / names.size;
+    return isFavoured(select(head), select(base), { margin, errorRate });
   });
   return found && `time slices favoured head in ${found}`;
 }

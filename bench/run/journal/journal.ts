@@ -338,7 +338,7 @@ function computeRunKeys(
   runs: readonly ExperimentRun[],
   code: readonly CodeFile[] = [],
 ): Map<number, string> {
-  // The runs are shuffled.
+  // The runs are in the order in which they execute.
   const inOrder = runs.toSorted((a, b) => a.index - b.index);
   const experimentSeed = inOrder[0]?.seed;
   const seen = new Map<string, number>();

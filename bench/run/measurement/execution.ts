@@ -49,14 +49,12 @@ import { readsExistingRecords, WorkCheck } from "../verify/work-check.ts";
 import { describeActiveFaults } from "./active-faults.ts";
 import { EngineCosts } from "./engine-costs.ts";
 import { LiveData } from "./live-data.ts";
-import type { Measure, Measurement, PhaseSettings } from "./measurement.ts";
+import { type Measure, Measurement } from "./measurement.ts";
 import { addNetworkModel } from "./network-model.ts";
-import { createInsertRetry, splitOperations } from "./phase-settings.ts";
-import { PlainRun } from "./plain-run.ts";
+import { createInsertRetry, type PhaseSettings, splitOperations } from "./phase-settings.ts";
 import { withProfiler } from "./profiled-run.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
-import { SteadyRun } from "./steady-run.ts";
 
 const REPLICATION_WAIT_NS = 1e9;
 const LOADING_CLIENTS = 64;
@@ -194,10 +192,10 @@ export class Execution {
     const { store: opened, openMs } = await openTimed(this.#target, this.#run.durability);
     const isFirst = activity.openMs === 0;
     activity.openMs ||= openMs;
-    const measurement = this.#createMeasurement(next, isFirst, () => store);
+    const { isAged = false, isUnsettled = false } = this.#run;
     // The next warm-up on an aged store would absorb the end of a compaction that went unnoticed.
-    const isBrief = this.#run.isAged === true && next !== undefined;
-    const before = await settle?.(opened, measurement.skipsSettlingBefore, isBrief);
+    const isBrief = isAged && next !== undefined;
+    const before = await settle?.(opened, isUnsettled || (isAged && !isFirst), isBrief);
     const store: MeasuredStore = await this.#reopenIfCold(opened);
     await this.#injectFaultsEarly();
     // The allocator keeps what loading and compiling have freed, which is not the engine's memory.
@@ -207,21 +205,27 @@ export class Execution {
     const sampled = check.begin(store);
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
+    const parts = { workload: this.#workload, store, observer: this.#observer, isFirst };
+    const followsWrites = this.#storeState.wasWriting;
+    const measurement = new Measurement(this.#run, { ...parts, followsWrites });
     const measure: Measure = (settings) => this.#measure(sampled, settings);
     const measured = { target: this.#target, store, warmUp: () => measurement.warmUp(measure) };
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
       statsBefore = costs?.beginMeasurement() ?? store.stats();
       checked?.oracle.reset();
-      return measurement.measure(measure);
+      return measurement.measure(measure, () => {
+        statsBefore = { ...statsBefore, ...store.stats() };
+      });
     });
     this.failure = outcome.failure;
     this.#storeState.wasWriting = isWritingMuch(countWrites(outcome), outcome.operations);
     this.#target.exited?.throwIfAborted();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
-    const pending = settle?.(store, measurement.skipsSettlingAfter, isBrief);
+    const isDeferred = next?.isUnsettled === true || (isAged && !measurement.hasWritten);
+    const pending = settle?.(store, isDeferred, isBrief);
     const after = await (costs?.followSettling(pending, timer) ?? pending);
-    const settling = measurement.charge(after, outcome.elapsedNs);
+    const settling = after && measurement.charge(after, outcome.elapsedNs);
     const unread = await this.readBack();
     if (checked !== undefined) onHistory?.(this.#history.events);
     const staleness = this.computeStaleness(unread);
@@ -397,17 +401,6 @@ export class Execution {
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
     });
-  }
-
-  #createMeasurement(
-    next: PlannedRun | undefined,
-    isFirst: boolean,
-    getStore: () => MeasuredStore,
-  ): Measurement {
-    const observer = this.#observer;
-    if (!this.#run.isAged) return new PlainRun(this.#run, next, this.#workload, observer.slices);
-    const parts = { workload: this.#workload, getStore, observer, isFirst };
-    return new SteadyRun(this.#run, { ...parts, followsWrites: this.#storeState.wasWriting });
   }
 
   async #measure(store: MeasuredStore, own: PhaseSettings): Promise<MeasuredOutcome> {

@@ -2,8 +2,18 @@
 
 import { Random } from "../../../workloads/random.ts";
 import type { Workload } from "../../../workloads/workload.ts";
+import type { RunOptions } from "../../measure/phase.ts";
 import type { InsertRetry } from "../../measure/store.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
+
+export type PhaseSettings = Partial<
+  Pick<
+    RunOptions,
+    | ("maxSeconds" | "heartbeatNs" | "onHeartbeat" | "onStart")
+    | ("runClients" | "notFoundFails" | "toleratesPauses")
+    | ("operations" | "warmupOperations" | "take" | "onProgress")
+  >
+>;
 
 /** Each pause lasts 0.8 to 1.2 times the mean, as in YCSB. */
 export function createInsertRetry({ insertRetry, seed }: PlannedRun): {

@@ -29,7 +29,7 @@ import type { AnomalyCounts } from "../../staleness/anomaly-counts.ts";
 import { formatProgressName } from "../../targets/row-names.ts";
 import { type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
 import { createStoreState, Execution, type StoreState } from "../measurement/execution.ts";
-import type { PhaseSettings } from "../measurement/measurement.ts";
+import type { PhaseSettings } from "../measurement/phase-settings.ts";
 import { listUnreadNotes } from "../measurement/run-row.ts";
 import { type RunObserver, stopAtExit } from "../run-observer.ts";
 import { checkCrash } from "../verify/crash-check.ts";
@@ -123,7 +123,7 @@ class SharedCluster {
     this.#target.checked?.oracle.countIn(undefined);
     await first.load();
     const store = this.#storeState.check.begin(await this.#target.open(run.durability));
-    await this.#observer.timeShare?.nextSlice();
+    await this.#observer.timeShare?.nextTurn();
     const settings = formatCountWithNoun(this.#settings.length, "setting");
     progress.begin(`${label}, ${settings} in ${formatCountWithNoun(this.#rounds, "round")}`, true);
     await this.#warmUp(store);
@@ -131,7 +131,7 @@ class SharedCluster {
     progress.end(undefined);
     if (this.#settings.some(({ slices }) => slices.length === 0)) return [];
     this.#target.exited?.throwIfAborted();
-    await this.#observer.timeShare?.nextSlice();
+    await this.#observer.timeShare?.nextTurn();
     checkCompactions(store.stats());
     const unread = await first.readBack();
     const sampleCheck = await this.#storeState.check.end(this.#workload, signal.aborted);
@@ -180,7 +180,7 @@ class SharedCluster {
       return setting.run.workload.operations || this.#rounds * this.#countOperations(setting, 0);
     });
     for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
-      await timeShare?.nextSlice();
+      await timeShare?.nextTurn();
       for (let i = 0; i < length && !signal.aborted; i++) {
         const setting = this.#settings[(earlierRounds + round + i) % length]!;
         const slice = await this.#measureSlice(store, setting, {

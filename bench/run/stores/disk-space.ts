@@ -1,8 +1,7 @@
 // Refuses a benchmark whose records cannot fit, before it spends hours loading them.
 //
 // The estimate is a lower bound, so that nothing is refused that would work: it assumes the best
-// compression, and counts neither indexes nor compactions. Stores that merely alternate in time
-// slices count one at a time, because the scheduler runs fewer at once on a small disk.
+// compression, and counts neither indexes nor compactions.
 
 import fs from "node:fs";
 import { isBuiltInEngine, loadEngine } from "../../../engines/registry.ts";

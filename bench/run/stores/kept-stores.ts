@@ -70,8 +70,6 @@ export class KeptStores {
   readonly #lock: FolderLock;
   /** The directories of the stores that are in use. */
   readonly #inUse = new Set<string>();
-  /** The directory of each trial that began on a fresh store. */
-  readonly #freshDirs = new WeakMap<PlannedTrial, string>();
 
   /**
    * Creates the directory if necessary. Throws UsageError if it contains foreign files or is in use
@@ -172,11 +170,7 @@ export class KeptStores {
   ): AsyncGenerator<Row, void, undefined> {
     const [first] = trial.runs;
     // `finds` is the state that the run requires of the store at its start.
-    const needsOwn = first?.finds === "empty" || this.#hasUpdatedFreshStore(trial);
-    const kept = needsOwn ? undefined : await this.take(first!, command);
-    if (kept !== undefined && !kept.notes?.includes(NOT_FRESH)) {
-      this.#freshDirs.set(trial, path.dirname(kept.dir));
-    }
+    const kept = first!.finds === "empty" ? undefined : await this.take(first!, command);
     try {
       yield* execute(kept === undefined ? trial : { ...trial, kept });
     } finally {
@@ -197,12 +191,6 @@ export class KeptStores {
     const bytes = formatBytes(allocatedBytes).replaceAll("\u202f", " ");
     const count = loaded.length === 1 ? "1 store" : `${loaded.length} stores`;
     return `${this.#dir} contains ${count}, ${bytes}`;
-  }
-
-  /** A trial that starts again (slices/plain-fallback.ts) must find what its rivals have found. */
-  #hasUpdatedFreshStore(trial: PlannedTrial): boolean {
-    const dir = this.#freshDirs.get(trial);
-    return dir !== undefined && readDescription(dir)?.state === "updated";
   }
 
   #listStores(): FoundStore[] {

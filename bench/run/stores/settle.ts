@@ -3,11 +3,13 @@
 
 import type { Engine, MaybePromise } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
+import { describePendingCompaction } from "../../../reports/format.ts";
 import { checkCompactions } from "../../measure/background-failure.ts";
 import { CostMeter, processTreeCounters, readTreeFile } from "../../measure/costs/costs.ts";
-import type { Settling } from "../../measure/result.ts";
+import type { Settle, Settling } from "../../measure/result.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
 import { syncFiles } from "../../system/data-files.ts";
+import type { RunObserver } from "../run-observer.ts";
 import { getDrainableDebtBytes, type ProcessCounters, waitUntilIdle } from "./until-idle.ts";
 
 interface SettleOptions {
@@ -17,10 +19,10 @@ interface SettleOptions {
   /** Syncs the data that the engine holds in memory. Not needed for a temporary store. */
   readonly flush?: () => MaybePromise<void>;
   /** Polled periodically; returns true to stop waiting early. */
-  readonly shouldStop?: () => boolean;
+  readonly shouldStop: () => boolean;
   /** Called periodically with the bytes that remain to be compacted. */
-  readonly onDebt?: (bytes: number) => void;
-  readonly isBrief?: boolean;
+  readonly onDebt: (bytes: number) => void;
+  readonly isBrief: boolean;
 }
 
 const PROCESS_COUNTERS: ProcessCounters = {
@@ -33,13 +35,51 @@ const PROCESS_COUNTERS: ProcessCounters = {
   },
 };
 
-export async function settle({
+/** A store that only reads may still write a few lines to its own log. */
+const WRITTEN_BYTES_MIN = 4096;
+
+/**
+ * Returns the observer of a trial that waits for the background work of its engine.
+ *
+ * @param isKilled whether the engine will be killed rather than closed, so that all its writes must
+ *        be flushed to its files
+ */
+export function withSettling(observer: RunObserver, dir: string, isKilled: boolean) {
+  const { progress, signal } = observer;
+  let label = "";
+  let settledBytes = readWrittenBytes() ?? 0;
+  const begin: typeof progress.begin = (given, isTimed) => {
+    label = given;
+    progress.begin(given, isTimed);
+  };
+  const settleIfDue: Settle = async (engine, isUnsettled = false, isBrief = false) => {
+    // At durability `memory`, an engine may not have written anything yet.
+    const isInMemory = isKilled && engine.durability === "memory";
+    const writtenBytes = (readWrittenBytes() ?? Number.POSITIVE_INFINITY) - settledBytes;
+    // A reused directory may have compaction debt from an earlier trial, even without new writes.
+    const isWorking = writtenBytes >= WRITTEN_BYTES_MIN || (getDrainableDebtBytes(engine) ?? 0) > 0;
+    if (isUnsettled || !(isWorking || isInMemory)) return undefined;
+    const settling = await settle({
+      dir,
+      engine,
+      isBrief,
+      onDebt: (bytes) => progress.reportSkipped(`${label}: ${describePendingCompaction(bytes)}`),
+      ...(isKilled && { flush: () => engine.flush() }),
+      shouldStop: () => signal.aborted,
+    });
+    settledBytes = readWrittenBytes() ?? 0;
+    return settling;
+  };
+  return { ...observer, progress: { ...progress, begin }, settle: settleIfDue };
+}
+
+async function settle({
   dir,
   engine,
   flush,
-  shouldStop = () => false,
-  onDebt = () => {},
-  isBrief = false,
+  shouldStop,
+  onDebt,
+  isBrief,
 }: SettleOptions): Promise<Settling> {
   const meter = new CostMeter(processTreeCounters);
   const startNs = systemClock.now();
@@ -67,6 +107,6 @@ export async function settle({
  * Returns the bytes that this process and its helpers have written so far; undefined if the system
  * does not report them.
  */
-export function readWrittenBytes(): number | undefined {
+function readWrittenBytes(): number | undefined {
   return readTreeFile(processTreeCounters, "io")("wchar");
 }

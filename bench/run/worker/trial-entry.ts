@@ -1,6 +1,7 @@
 // The entry point of the worker processes that execute trials.
 
-import { initWorkerProcess } from "../../system/worker/suspended-entry.ts";
+import { initWorkerProcess } from "../../system/worker/worker-entry.ts";
 
 initWorkerProcess();
-await import("./trial-tasks.ts");
+const { serveTrial } = await import("./trial-tasks.ts");
+await serveTrial();

@@ -4,9 +4,11 @@ import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { RunFindings } from "../../explain/run-explainer.ts";
+import type { Step } from "../../measure/pacer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/record/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
+import type { SliceGrant } from "../../system/gate-link.ts";
 import type {
   CrashVerdict,
   Ending,
@@ -30,28 +32,14 @@ export interface TrialTask {
   readonly ending?: Ending | undefined;
 }
 
-/**
- * Whether the runner measures the trial's store like an engine: in time slices, and with a wait for
- * its background work.
- */
+/** Whether the trial always has a process of its own, as that of an engine does. */
 export function isEngineLike({ runs: [first] }: PlannedTrial): boolean {
   return first!.target === "engine" || first!.isAged === true;
 }
 
 export interface TrialRequests {
-  /** Executes the next run, or a slice of it. */
-  readonly next: {
-    /**
-     * The arguments. If `isAlone`, no other trial is waiting, so the run may finish in this slice.
-     * `core` is the one on which the last slice of any trial ended.
-     */
-    readonly ask: { readonly isAlone: boolean; readonly core?: number | undefined };
-    /**
-     * The response. Without `done`, the run continues in the next slice. With `done` but without a
-     * row, the trial has finished.
-     */
-    readonly answer: { readonly done?: { readonly row?: Row }; readonly core?: number | undefined };
-  };
+  /** Executes the next run. Under an interleaver it executes only a slice of it. */
+  readonly next: { readonly ask: SliceGrant; readonly answer: Step };
   /** Opens the store of a killed worker instead of executing the trial, and reads it back. */
   readonly reopen: {
     readonly ask: LastWrites;

@@ -8,7 +8,7 @@ import { isDriverEngine } from "../../../engines/registry.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
 import type { MemoryGroup } from "../../system/process/memory-group.ts";
-import { SuspendedProcess } from "../../system/worker/suspended-process.ts";
+import { WorkerProcess } from "../../system/worker/worker-process.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
 import { combineVerdicts } from "../verify/crash-check.ts";
 import type { TrialRequests, TrialTask } from "./trial-messages.ts";
@@ -24,24 +24,25 @@ export class TrialWorker {
   readonly #task: TrialTask;
   readonly #observer: RunObserver;
   readonly #group: MemoryGroup | undefined;
-  #process: SuspendedProcess<TrialRequests>;
+  readonly #slicedEntry: URL | undefined;
+  #process: WorkerProcess<TrialRequests>;
   #rowCount = 0;
   #isKilled = false;
-  #isInterrupted = false;
-  #isServing = false;
   #cancelKill: (() => void) | undefined;
 
-  constructor(task: TrialTask, observer: RunObserver, group: MemoryGroup | undefined) {
+  /** @param slicedEntry the entry point of a worker that pauses, and is then suspended */
+  constructor(task: TrialTask, observer: RunObserver, group?: MemoryGroup, slicedEntry?: URL) {
+    this.#slicedEntry = slicedEntry;
     this.#task = task;
     this.#observer = observer;
     this.#group = group;
     this.#process = this.#start();
   }
 
-  /** Executes the next run, or a slice of it. Rejects as `SuspendedProcess.request` does. */
+  /** Executes the next run, or a slice of it. Rejects as `WorkerProcess.request` does. */
   async next(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
     try {
-      const answer = await this.#requestNext(ask, onNote);
+      const answer = await this.#process.request("next", ask, onNote);
       if (answer.done?.row !== undefined) this.#rowCount++;
       return answer;
     } catch (error) {
@@ -59,31 +60,11 @@ export class TrialWorker {
     }
   }
 
-  async #requestNext(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
-    this.#isServing = true;
-    this.#updateKillTimer();
-    try {
-      return await this.#process.request("next", ask, onNote);
-    } finally {
-      this.#isServing = false;
-      this.#updateKillTimer();
-    }
-  }
-
   interrupt(): void {
     this.#process.interrupt();
-    if (this.#isInterrupted) return;
-    this.#isInterrupted = true;
-    this.#updateKillTimer();
-  }
-
-  /** Between its slices the worker is suspended, and so cannot see the interrupt. */
-  #updateKillTimer(): void {
-    this.#cancelKill?.();
     const { target, engine } = this.#task.start.runs[0]!;
-    if (!this.#isInterrupted || !this.#isServing) return;
     if (target !== "engine" || !isDriverEngine(engine)) return;
-    this.#cancelKill = systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
+    this.#cancelKill ??= systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
   }
 
   kill(): Promise<void> {
@@ -92,7 +73,7 @@ export class TrialWorker {
     return this.#process.kill();
   }
 
-  #start(): SuspendedProcess<TrialRequests> {
+  #start(): WorkerProcess<TrialRequests> {
     const { runs, rehearsal = [], ...rest } = this.#task.start;
     const remaining = runs.slice(this.#rowCount);
     const isAhead = (name: string) => remaining.some(({ workload }) => workload.name === name);
@@ -102,8 +83,9 @@ export class TrialWorker {
       rehearsal: rehearsal.filter(({ workload }) => isAhead(workload.name)),
     };
     const hasHelpers = runs[0]!.target === "engine";
-    const options = { group: this.#group, onOutput: this.#observer.onOutput, hasHelpers };
-    return new SuspendedProcess(CHILD_ENTRY, { ...this.#task, start }, options);
+    const suspends = this.#slicedEntry !== undefined;
+    const options = { group: this.#group, onOutput: this.#observer.onOutput, hasHelpers, suspends };
+    return new WorkerProcess(this.#slicedEntry ?? CHILD_ENTRY, { ...this.#task, start }, options);
   }
 
   async #readBack(writes: LastWrites): Promise<void> {

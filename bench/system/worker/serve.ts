@@ -1,4 +1,4 @@
-// The worker's side of a suspended process. It serves one request at a time, is idle in between,
+// The worker's side of worker-process.ts. It serves one request at a time, is idle in between,
 // and exits when the runner disconnects.
 
 import module from "node:module";
@@ -28,7 +28,7 @@ export function readTask<Task>(): Task {
 
 /**
  * @param onInterrupt called to end the current request early
- * @param listHelpers returns the processes that are to be suspended with this one
+ * @param listHelpers returns the processes that are to be stopped or killed with this one
  */
 export function serveRequests<Requests extends RequestMap<Requests>>(
   handlers: Handlers<Requests>,

@@ -9,7 +9,7 @@ export const slicesSchema = z.object({
   /** The rates in the slices and in the stretches without a pause, with failed operations. */
   slicedOpsPerSec: z.number().optional(),
   unpausedOpsPerSec: z.number().optional(),
-  /** In `choose` and `start`: the rate at the end of the warm-up, which has no pause. */
+  /** In `choose` and `start` of earlier releases: the rate at the end of the warm-up. */
   warmupOpsPerSec: z.number().optional(),
   /** Set if the stretches contradicted the slices, so that the row was measured without them. */
   contradicted: z.literal(true).optional(),

@@ -6,12 +6,10 @@ import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { awaitSingleRow } from "../../../bench/run/execute-run.ts";
-import { TimeSliceScheduler } from "../../../bench/run/slices/time-slices.ts";
 import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { canLimitMemory } from "../../../bench/system/process/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { listRowConditions } from "../../../reports/stored/conditions.ts";
-import { Random } from "../../../workloads/random.ts";
 import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
 const dataParent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-memory-"));
@@ -23,10 +21,7 @@ const OBSERVER = { signal: new AbortController().signal, progress: SILENT_PROGRE
 const TOO_FEW_BYTES = 20 * 2 ** 20;
 
 function runInChildProcess(run: PlannedRun) {
-  const timeSlices = new TimeSliceScheduler(new Random(1));
-  return awaitSingleRow(
-    executeInChildProcess({ runs: [run] }, OBSERVER, { timeSlices, dataParent }),
-  );
+  return awaitSingleRow(executeInChildProcess({ runs: [run] }, OBSERVER, { dataParent }));
 }
 
 test.runIf(canLimitMemory())(

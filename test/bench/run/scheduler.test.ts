@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { Journal } from "../../../bench/run/journal/journal.ts";
 import {
-  estimateDemand,
   type RoundProgress,
   Scheduler,
   stopAfter,
@@ -83,8 +82,7 @@ test("trials of one group start each run together, even if one trial is slow", a
 
 test("stores with a memory limit run one after another if the disk cannot hold both", async () => {
   const { scheduler, log, createTrial } = setUp();
-  const workload = { records: 6, valueBytes: 100 };
-  const demand = estimateDemand({ workload, cacheBytes: 0, memoryBytes: 0 });
+  const demand = { group: "", bytes: 0, diskBytes: 600 };
   const trials = [createTrial("a"), createTrial("b")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
   expect(log).toEqual(["a fill", "a read", "b fill", "b read"]);

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { readWrittenBytes } from "../../../bench/run/stores/settle.ts";
+import { processTreeCounters, readTreeFile } from "../../../bench/measure/costs/costs.ts";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
@@ -85,6 +85,7 @@ describe.skipIf(!canMap)("lmdb-native (RINGBENCH_DRIVERS, needs /proc)", () => {
 
   test("mapped writes count as written bytes of the process", async () => {
     const engine = await open();
+    const readWrittenBytes = () => readTreeFile(processTreeCounters, "io")("wchar");
     const before = readWrittenBytes()!;
     for (let i = 0; i < 500; i++) await engine.put(toKey(i), Buffer.alloc(100));
     expect(readWrittenBytes()! - before).toBeGreaterThan(4 * MIB);

@@ -1,4 +1,4 @@
-// Evaluates the sustained runs, in which the leaders of the trials run once without a pause.
+// Evaluates the sustained runs, in which the leaders of the trials run once for a longer time.
 //
 //  1. A run has a problem if its rate is below what the noise of the trials allows for one further
 //     run, either overall or at its end. A mean alone would hide a fall that began late.

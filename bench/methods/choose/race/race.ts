@@ -17,7 +17,6 @@ import { LEADERS_MAX } from "../choice/sustained-run.ts";
 import { type EngineRecord, getRound, listRemaining } from "../engine-record.ts";
 import { type Measured, type MeasureOptions, measureRounds } from "./measure.ts";
 import { ROUNDS_MIN } from "./rounds.ts";
-import { needsPlainRound } from "./slice-verdicts.ts";
 import { EXTRA_TIME_FRACTION, FIRST_LOOK, STAGE_ERROR_FRACTION, spendInRace } from "./spending.ts";
 import type { SideBySide } from "./trials.ts";
 
@@ -133,9 +132,7 @@ class EngineRace {
     };
     const mayCatchUp = (record: EngineRecord) => {
       const rows = record.starts.flatMap((trial) => [...trial.rows.values()]);
-      const isErratic =
-        findRow(record).unsteady?.includes("rate") ||
-        rows.some(({ slices }) => slices?.contradicted);
+      const isErratic = findRow(record).unsteady?.includes("rate");
       const bestRate = Math.max(...rows.map((row) => CHOICE_OPS_PER_SEC.read(row) ?? 0));
       return isErratic || bestRate >= NEAR_FRACTION * findRow(leaders[0]!).opsPerSec!;
     };
@@ -173,8 +170,7 @@ class EngineRace {
       const choice = buildChoice(records, { ...asked, looks: this.looks, limitErrorFraction });
       this.#recordReturns(asked.workload, choice);
       const neededTrials = choice.rows.some(({ beaten }) => beaten) ? trialsMin : ROUNDS_MIN;
-      const isChecked = choice.starts >= neededTrials && !needsPlainRound(records, asked.workload);
-      const isOver = isChecked && isConclusive(choice);
+      const isOver = choice.starts >= neededTrials && isConclusive(choice);
       return { workload: asked.workload, racing: isOver ? [] : listRacing(choice) };
     });
     for (const record of records) {

@@ -20,8 +20,8 @@ export interface RoundEstimate {
 /** Approximate duration of the syncs and compactions at the end of a sustained run. */
 export const SUSTAINED_SETTLING_MS = 1500;
 
-/** Later loads have compiled code, and run at the same time. */
-export const RELOAD_SPEEDUP = 3;
+/** Later loads have compiled code. */
+export const RELOAD_SPEEDUP = 2;
 
 /** Estimates the loads of one engine in all rounds. Only cheap ones are repeated. */
 export function estimateAllLoadsMs(loadMs: number, trialMs: number): number {

@@ -1,11 +1,12 @@
-// Runs engines side by side in rounds. A trial is one process of one engine, and yields one sample:
-// two processes with the same engine and data differ in speed for as long as they run.
+// Runs engines in rounds. A trial is one process of one engine, and yields one sample: two
+// processes with the same engine and data differ in speed for as long as they run.
 //
 //  1. Another process loads the store (run/stores/aged-store.ts).
-//  2. Equally loaded stores differ too, so each round has new ones. If that takes longer than the
-//     trials, or a store is kept, each trial continues the store of the last one instead.
-//  3. The trials of a round run the first workload in interleaved time slices, then the second.
-//     They leave out what a race has stopped, and end with `kill -9`.
+//  2. A trial continues the store of the last one if that has overwritten records, because
+//     compactions reach their level only after many writes. Otherwise it gets a new store, since
+//     equally loaded stores differ too, unless loading takes too long or the store is kept.
+//  3. The trials of a round run one after the other, in rotating order. They leave out the
+//     workloads that a race has stopped, and end with `kill -9`.
 //  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is
 //     dropped as not measured if it needs more.
 //  5. A trial replays a trace in whole passes, whose length follows from the engine's last trial.
@@ -15,20 +16,15 @@ import { sum } from "../../../../engines/sum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../../../measure/progress.ts";
+import { countRowOperations, countWrites } from "../../../measure/result.ts";
 import type { PlannedRun, PlannedTrial } from "../../../plan/planned-run.ts";
-import type { TrialShape } from "../../../plan/protocol.ts";
+import { orderRepeat, type TrialShape } from "../../../plan/protocol.ts";
 import { planPasses } from "../../../plan/trace-passes.ts";
 import type { BenchContext, HostContext } from "../../../run/context.ts";
 import { stripPlanFields } from "../../../run/execute-run.ts";
 import { createExecutor, type Executor } from "../../../run/executor.ts";
 import type { RunObserver } from "../../../run/run-observer.ts";
-import {
-  type Demand,
-  estimateDemand,
-  type Scheduler,
-  type StoppingRule,
-  stopAfter,
-} from "../../../run/scheduler.ts";
+import { type Scheduler, type StoppingRule, stopAfter } from "../../../run/scheduler.ts";
 import { AgedStore } from "../../../run/stores/aged-store.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
 import { estimateTrialMs } from "../../../run/time/estimate.ts";
@@ -48,7 +44,6 @@ import { startLoading } from "./deadline.ts";
 import { formatInterimTable } from "./interim.ts";
 import { type LoadDelay, watchLoad } from "./load-watch.ts";
 import { RELOAD_SPEEDUP, ROUNDS_MIN, type RoundEstimate, SUSTAINED_SETTLING_MS } from "./rounds.ts";
-import { discardSlicedRows, explainContradiction, needsPlainRound } from "./slice-verdicts.ts";
 
 export interface SideBySideOptions extends TrialSettings {
   /** Folder for the data. */
@@ -66,17 +61,9 @@ export interface SideBySideOptions extends TrialSettings {
   readonly timesEveryReopen?: boolean;
   /** Whether the engines' rates so far are of no interest to the user. Default: false. */
   readonly hidesInterimTable?: boolean;
-  /** Whether no workload is measured in time slices. Default: false. */
-  readonly isUnsliced?: boolean;
   /** Called as a long load progresses, and when a load has ended. */
   readonly onLoad?: (delay: LoadDelay) => void;
 }
-
-/**
- * Schedules all trials of a round together, regardless of data size, because engines are comparable
- * only if they run during the same period.
- */
-const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
 
 interface EngineTrial extends TrialRequest {
   readonly record: EngineRecord;
@@ -85,7 +72,6 @@ interface EngineTrial extends TrialRequest {
 }
 
 const BRIEF_SHAPE: TrialShape = { warmupSeconds: 0, seconds: 0.01 };
-const CONTRADICTED: Row["slices"] = { count: 1, dropped: 0, contradicted: true };
 
 export class SideBySide {
   readonly records: readonly EngineRecord[];
@@ -96,8 +82,6 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  /** The workloads whose time slices were contradicted, with the last round that replaces them. */
-  readonly #contradicted = new Map<string, number>();
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -154,6 +138,8 @@ export class SideBySide {
     }
     const { measuredMs, otherMs } = this.estimateRound();
     const loading = deadline && startLoading(deadline, ROUNDS_MIN * (measuredMs + otherMs));
+    const diskBytes = workloads[0]!.records * workloads[0]!.valueBytes;
+    const bytes = this.#memory.memoryBytes ?? diskBytes + this.#memory.cacheBytes;
     const loads = trials.map((trial, i): EngineTrial => {
       const store = this.getStore(trial.record);
       const laterLoads = trials.length - 1 - i;
@@ -161,7 +147,7 @@ export class SideBySide {
         ...trial,
         ...(this.#trace === undefined && { planned: { runs: [] } }),
         // Under a deadline, each load has its own share of the time.
-        demand: deadline ? undefined : estimateDemand({ ...this.#memory, workload: workloads[0]! }),
+        demand: deadline ? undefined : { group: "loads", bytes, diskBytes },
         observe: (observer) => {
           return watchLoad(
             trial.record,
@@ -186,9 +172,8 @@ export class SideBySide {
     const loadsMs = listRemaining(this.records).map(({ engine, loadMs }) => {
       return (engine.kept ?? engine.server) ? Number.POSITIVE_INFINITY : loadMs!;
     });
-    const roundMs = measuredMs + otherMs;
-    this.#reloads = !continuesStores && (deadline ? sum(loadsMs) : Math.max(...loadsMs)) <= roundMs;
-    if (!this.#reloads) await this.#closeLoaders();
+    const allLoadsMs = deadline ? sum(loadsMs) : Math.max(...loadsMs);
+    this.#reloads = !continuesStores && allLoadsMs <= measuredMs + otherMs;
   }
 
   /** Runs rounds and adds their samples to the records until the stopping rule is satisfied. */
@@ -198,8 +183,7 @@ export class SideBySide {
     const show = (lines: string[]) =>
       hidesInterimTable || session.emit({ type: "interim-table", lines });
     const showingRule: StoppingRule = (done) => {
-      // Nothing may be decided while a workload lacks its trials.
-      const left = Math.max(0, this.#lastRepeat - this.#rounds) || rule(done);
+      const left = rule(done);
       if (left > 0 && done.rounds > 0) show(formatInterimTable(this.records, names));
       return left;
     };
@@ -210,7 +194,7 @@ export class SideBySide {
   }
 
   /**
-   * Runs the leaders one after the other, without time slices, and adds the runs to their records.
+   * Runs the leaders one after the other, and adds the runs to their records.
    *
    * @param seconds the time that they share
    * @param reservedMs the part of the deadline that they leave for later work
@@ -283,8 +267,7 @@ export class SideBySide {
     const { seconds, secondsMax = seconds, firstSeconds } = this.#options.shape;
     const wanted = Math.max(seconds, measuredMs / 1000 / this.#sumFactors() || 0);
     // A clear lead ends the race in its first rounds, so their length doubles only in steps.
-    const first = this.#contradicted.size === 0 ? firstSeconds : undefined;
-    const grown = (first ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
+    const grown = (firstSeconds ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
     this.#seconds = Math.min(wanted, grown, secondsMax);
   }
 
@@ -311,16 +294,6 @@ export class SideBySide {
     return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
   }
 
-  get #lastRepeat(): number {
-    return Math.max(0, ...this.#contradicted.values());
-  }
-
-  /** A workload that has its first trials waits while another one replaces its own. */
-  #isWaiting(workload: string): boolean {
-    const lastRound = this.#contradicted.get(workload) ?? ROUNDS_MIN;
-    return this.#rounds > lastRound && this.#rounds <= this.#lastRepeat;
-  }
-
   #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
     return listRemaining(records).filter((record) => this.#countWorkloads(record) > 0);
   }
@@ -344,17 +317,16 @@ export class SideBySide {
     deadline: Deadline | undefined,
     onSample: (record: EngineRecord, sample: TrialSample) => void,
   ): Promise<void> {
-    const { scheduler, session } = this.#options;
+    const { scheduler, session, seed } = this.#options;
     await driveTrials<EngineTrial>(scheduler, this.#execute, {
       rule,
       stage: this.#options.stage,
       deadline,
       roundsMin: ROUNDS_MIN,
-      planRound: () => {
-        this.#rounds++;
-        const startNs = session.clock.now();
-        const beforeMs = this.reloadsMs;
-        const trials = this.#listRacing(records).map(async (record) => {
+      planRound: async () => {
+        if (!this.#reloads) await this.#closeLoaders();
+        const order = orderRepeat(this.#listRacing(records), { seed, repeat: ++this.#rounds });
+        const trials = order.map(async (record) => {
           const store = this.getStore(record);
           store.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
@@ -362,11 +334,12 @@ export class SideBySide {
           const trial = await this.#createTrial(record, label, shape);
           const prepare = async (observer: RunObserver): Promise<void> => {
             if (!this.#reloads || this.#rounds === 1) return;
+            const startNs = session.clock.now();
             await store.load({ ...observer, progress: SILENT_PROGRESS });
             record.loadRounds!.push(this.#rounds);
-            this.reloadsMs = beforeMs + (session.clock.now() - startNs) / 1e6;
+            this.reloadsMs += (session.clock.now() - startNs) / 1e6;
           };
-          return Object.assign(trial, { demand: SAME_ROUND_DEMAND, prepare });
+          return Object.assign(trial, { prepare });
         });
         return Promise.all(trials);
       },
@@ -376,23 +349,9 @@ export class SideBySide {
         for (const { record, sample } of results.map(({ trial }) => trial.request)) {
           if (sample !== undefined) onSample(record, sample);
         }
-        this.#checkSlices();
+        if (isOverwriting(results.flatMap(({ rows }) => rows))) this.#reloads = false;
       },
     });
-  }
-
-  #checkSlices(): void {
-    const { workloads, session } = this.#options;
-    for (const { name } of workloads.filter(({ name }) => !this.#contradicted.has(name))) {
-      const cause = explainContradiction(listRemaining(this.records), name, workloads.length);
-      if (cause === undefined) continue;
-      this.#contradicted.set(name, this.#rounds + ROUNDS_MIN);
-      // An engine whose rate depends on the time may need longer than a short trial to reach it.
-      this.#seconds = Math.max(this.#seconds, this.#options.shape.seconds);
-      for (const record of this.records) discardSlicedRows(record, name);
-      const trials = workloads.length > 1 ? `the trials of ${name}` : "the trials so far";
-      session.warn(`discarding ${trials}, and measuring without time slices: ${cause}`);
-    }
   }
 
   async #planBriefRun({ engine }: EngineRecord): Promise<PlannedRun> {
@@ -424,25 +383,14 @@ export class SideBySide {
       record.failure = error.message;
       return [];
     });
-    const racing = all.filter(({ workload: { name } }) => {
-      return isSustained || !(stopped?.has(name) || this.#isWaiting(name));
-    });
-    const runs = (isLoad ? racing.slice(0, 1) : racing).map((run) => {
-      const { name } = run.workload;
-      const isPlain =
-        this.#options.isUnsliced ||
-        this.#contradicted.has(name) ||
-        needsPlainRound(listRemaining(this.records), name);
-      return isPlain ? { ...run, allowsShortSlices: false } : run;
-    });
+    const racing = all.filter(({ workload }) => isSustained || !stopped?.has(workload.name));
+    const runs = isLoad ? racing.slice(0, 1) : racing;
     const store = this.getStore(record);
-    const names = this.#options.workloads.map(({ name }) => name);
     const trial: EngineTrial = {
       record,
       store,
       planned: { runs },
       estimated: runs.map((run, i) => ({ ...run, isLoaded: i > 0 || store.changes !== undefined })),
-      positions: runs.map(({ workload }) => names.indexOf(workload.name)),
       rejectsInvalid: true,
       isCancelled: () => record.failure !== undefined,
       observe: (observer) => {
@@ -450,8 +398,7 @@ export class SideBySide {
       },
       label: (row) => {
         const { name, store: named = row.store } = engine;
-        const repeat = this.#contradicted.has(row.benchmark) && { slices: CONTRADICTED };
-        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }), ...repeat };
+        return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
       },
       onRows: async (rows, observer) => {
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
@@ -493,6 +440,11 @@ export class SideBySide {
     const folder = sanitized.length > 200 ? `${this.records.indexOf(record)}` : sanitized;
     return kept?.dir ?? path.join(this.#options.dir, folder);
   }
+}
+
+/** A store that mainly gets new records must be loaded again, or it outgrows the stated data. */
+function isOverwriting(rows: readonly Row[]): boolean {
+  return sum(rows, countWrites) > 2 * sum(rows, (row) => countRowOperations(row, ["INSERT"]));
 }
 
 export function isLocal({ server }: ComparedEngine): boolean {

@@ -4,7 +4,6 @@
 
 import { sum } from "../../../../engines/sum.ts";
 import type { TrialShape } from "../../../plan/protocol.ts";
-import { UNPAUSED_FRACTION } from "../../../run/slices/unpaused-check.ts";
 import { estimateLoadMs, estimateTrialMs } from "../../../run/time/estimate.ts";
 import type { PreparedQuestion } from "../answers.ts";
 import { isTailMetric } from "../choice/requirements.ts";
@@ -149,15 +148,14 @@ const HARNESS_TRIAL_MS = 2000;
 /** Some engines read all their data after `kill -9`, and most read none; this is a rough mean. */
 const REOPENED_BYTES_PER_MS = 1_000_000;
 
-/** Estimates a trial of one store, with its reopening, its stretch and its deferred work. */
+/** Estimates a trial of one store, with its reopening and its deferred work. */
 export function estimateStoreTrialMs(
   question: PreparedQuestion,
   shape = chooseQuestionShape(question),
 ): number {
   const { traffic, dataBytes } = question;
   const extraMs = dataBytes / REOPENED_BYTES_PER_MS + (traffic.isWriting ? SETTLING_MS : 0);
-  const stretchMs = countStores(question) > 1 ? 1000 * UNPAUSED_FRACTION * shape.seconds : 0;
-  return estimateTrialMs(shape, question.engines) + stretchMs + extraMs;
+  return estimateTrialMs(shape, question.engines) + extraMs;
 }
 
 /** The time of a race allows this many engines to remain until its last round. */

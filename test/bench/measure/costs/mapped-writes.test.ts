@@ -5,9 +5,10 @@ import { spawn } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { processTreeCounters, readTreeFile } from "../../../../bench/measure/costs/costs.ts";
 import { createProcessCounters } from "../../../../bench/measure/costs/process-costs.ts";
-import { Slicer } from "../../../../bench/run/slices/slicer.ts";
-import { readWrittenBytes } from "../../../../bench/run/stores/settle.ts";
+import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
+import { withSettling } from "../../../../bench/run/stores/settle.ts";
 import { waitForFirstLine } from "../../../../bench/stores/cluster/process-cluster.ts";
 import { openEngine } from "../../../../engines/public.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
@@ -17,6 +18,7 @@ import { hasProc } from "../../../skips/skips.ts";
 /** Only Linux reports how many bytes a process writes. */
 const procTest = test.skipIf(!hasProc());
 const SEED = 7;
+const readWrittenBytes = () => readTreeFile(processTreeCounters, "io")("wchar");
 
 procTest("mapped and written bytes count once, across truncations (needs /proc)", async () => {
   await inTempDir(async (dir) => {
@@ -47,12 +49,12 @@ test.each(["memory", "hashlog", "lsm"])(
   async (name) => {
     await inTempDir(async (dir) => {
       const engine = await openEngine(name, { dir, durability: "os" });
-      // The Slicer runs a benchmark in time slices. `settle` syncs the store and waits for its
-      // compactions, and returns undefined if nothing was written.
-      const slicer = new Slicer(dir, AbortSignal.abort());
+      const observer = { signal: AbortSignal.abort(), progress: SILENT_PROGRESS };
+      // `settle` returns undefined if nothing was written.
+      const { settle } = withSettling(observer, dir, false);
       const value = new Uint8Array(100);
       for (let i = 0; i < 100; i++) await engine.put(new TextEncoder().encode(`key ${i}`), value);
-      expect(await slicer.settle(engine)).toBeDefined();
+      expect(await settle(engine)).toBeDefined();
       await engine.close();
     });
   },

@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 import { checkThreads, type TakeTurn } from "../../../../bench/measure/checks/thread-turns.ts";
 import type { RunOptions } from "../../../../bench/measure/phase.ts";
-import { PausableTime } from "../../../../bench/measure/time/pausable-time.ts";
 import { systemTimer } from "../../../../bench/measure/time/timer.ts";
+import { PausableTime } from "../../../../bench/methods/gate/slices/pausable-time.ts";
 import { measureShape } from "../../../../bench/run/measurement/shapes.ts";
 import type { ThreadSupport } from "../../../../engines/engine.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";

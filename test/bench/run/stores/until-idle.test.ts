@@ -7,9 +7,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
 import { SideBySide } from "../../../../bench/methods/choose/race/trials.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
-import { settle } from "../../../../bench/run/stores/settle.ts";
+import { withSettling } from "../../../../bench/run/stores/settle.ts";
 import { getDrainableDebtBytes, waitUntilIdle } from "../../../../bench/run/stores/until-idle.ts";
 import { hashlogModule } from "../../../../engines/hashlog/hashlog.ts";
 import { memoryModule } from "../../../../engines/memory/memory.ts";
@@ -169,8 +170,10 @@ test("the wait for compactions ends when the engine reports zero compaction debt
     supports: memoryModule.supports,
     stats: () => ({ compactionDebtBytes: Math.max(0, debtBytes--) }),
   };
-  const { leftBytes } = await settle({ dir, engine });
-  expect(leftBytes).toBe(0);
+  const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
+  const { settle } = withSettling(observer, dir, false);
+  const settling = await settle({ ...engine, durability: "os", flush: () => {} });
+  expect(settling!.leftBytes).toBe(0);
   expect(engine.stats().compactionDebtBytes).toBe(0);
 });
 

@@ -56,13 +56,13 @@ function isRunning(pid: string): boolean {
 }
 
 test.skipIf(!hasProc())(
-  "a helper is counted, suspended and ended with its engine (needs /proc)",
+  "a helper is counted and ended with its engine, but never suspended (needs /proc)",
   async () => {
     const dir = newDir();
     fs.writeFileSync(path.join(dir, "helper.mjs"), HELPER);
     fs.writeFileSync(path.join(dir, "helped.mjs"), ENGINE);
     const engines = `${path.join(dir, "helped.mjs")},memory`;
-    const flags = "--benchmarks readrandom --records 100 --time 1s --warmup 0 --json";
+    const flags = "--benchmarks readrandom --records 100 --time 200ms --warmup 0 --json";
     const args = ["--engines", engines, "--durability", "memory", ...flags.split(" ")];
     const { out, err, exit } = await cli("engines", ...args);
     expect(exit, err).toBe(0);
@@ -73,7 +73,7 @@ test.skipIf(!hasProc())(
     expect(helped.peakAnonymousBytes! - plain.peakAnonymousBytes!).toBeGreaterThan(HELPER_BYTES);
     const files = fs.readdirSync(dir).filter((name) => name.startsWith("helper-"));
     const continued = files.map((name) => fs.readFileSync(path.join(dir, name)).length);
-    expect(Math.max(...continued)).toBeGreaterThan(1);
+    expect(Math.max(...continued)).toBe(0);
     await expect.poll(() => files.filter((name) => isRunning(name.slice(7)))).toEqual([]);
   },
 );

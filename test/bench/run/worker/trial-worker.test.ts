@@ -1,28 +1,28 @@
-// A driver's worker that ignores an interrupt is killed, but only for the time in which it ran.
+// A driver's worker that ignores an interrupt is killed.
 
 import { afterEach, expect, test, vi } from "vitest";
 import type { RunObserver } from "../../../../bench/run/run-observer.ts";
 import type { TrialTask } from "../../../../bench/run/worker/trial-messages.ts";
 import { TrialWorker } from "../../../../bench/run/worker/trial-worker.ts";
-import { SuspendedProcess } from "../../../../bench/system/worker/suspended-process.ts";
+import { WorkerProcess } from "../../../../bench/system/worker/worker-process.ts";
 
 afterEach(() => {
   vi.useRealTimers();
   vi.restoreAllMocks();
 });
 
-test("the time for which it waits for its slice does not count", async () => {
+test("the worker has some seconds to end by itself", async () => {
   const runs = [{ target: "engine", engine: "fjall", workload: { name: "fillrandom" } }];
   const task = { start: { runs } } as unknown as TrialTask;
   const worker = new TrialWorker(task, {} as RunObserver, undefined);
   const kill = vi.spyOn(worker, "kill");
-  vi.spyOn(SuspendedProcess.prototype, "request").mockReturnValue(new Promise(() => {}));
+  vi.spyOn(WorkerProcess.prototype, "request").mockReturnValue(new Promise(() => {}));
   vi.useFakeTimers();
+  void worker.next({}, () => {});
   worker.interrupt();
-  vi.advanceTimersByTime(60_000);
+  vi.advanceTimersByTime(4000);
   expect(kill).not.toHaveBeenCalled();
-  void worker.next({ isAlone: false, core: undefined }, () => {});
-  vi.advanceTimersByTime(6000);
+  vi.advanceTimersByTime(2000);
   expect(kill).toHaveBeenCalledOnce();
   await kill.mock.results[0]!.value;
 });

@@ -147,17 +147,6 @@ test("configurations share the deadline, and those without an answer are named",
   expect(some.err).toContain("no answer for value 200; value 300: --deadline 50s is too short");
 });
 
-test.each([
-  ["p99<1s", false],
-  ["operations>1", true],
-])("with the limit %s, trials have time slices: %s", async (need, isSliced) => {
-  const flags = `--engines lsm,memory --reads 100% --seconds 5 --need ${need}`;
-  const { trials, err } = await choose(flags, undefined);
-  const runs = trials.flatMap((trial) => trial.runs).filter(({ repeat }) => repeat === 2);
-  const allowed = new Set(runs.map(({ allowsShortSlices }) => allowsShortSlices));
-  expect([...allowed], err).toEqual([isSliced]);
-});
-
 const TRY = "--engines lsm --try --profiles tiered,fuse --json";
 const isTiered = ({ engineSettings }: PlannedRun) => engineSettings?.compaction === "tiered";
 const TIERED_WINS: TimedOptions = { opsPerSec: (run) => (isTiered(run) ? 200 : 100) };

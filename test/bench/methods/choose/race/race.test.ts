@@ -241,19 +241,22 @@ test("an engine that is out of a workload does not run it", async () => {
   expect(later).toEqual(["workloadc"]);
 });
 
-test.each([
-  ["ca", "ccaaa"],
-  ["acb", "aaaccbbb"],
-])("an engine that skips C in %s waits, and stays in step", async (letters, expected) => {
+test("the trials of a round run one after the other, and another engine begins each", async () => {
   const ended: string[] = [];
   await race({
     speeds: { lsm: 2000, hashlog: 2090, memory: 2000 },
-    changeSpeed: ({ engine, workload }) => {
-      return engine === "lsm" && workload.name === "workloadc" ? 200 : undefined;
-    },
-    workloads: [...letters].map((letter) => `workload${letter}`),
-    seconds: 54,
-    onRow: ({ repeat, workload }) => repeat === 5 && ended.push(workload.name.at(-1)!),
+    workloads: ["workloada", "workloadc"],
+    onRow: ({ engine, repeat }) => (repeat === 1 || repeat === 2) && ended.push(engine[0]!),
   });
-  expect(ended.join("")).toBe(expected);
+  expect(ended.join("")).toBe("hhmmllmmllhh");
+});
+
+test("a lead that the sustained runs reverse is not recommended", async () => {
+  const { choice } = await runFakeRace({
+    speeds: { memory: 2300, lsm: 2000 },
+    changeSpeed: (run) => (isSustained(run) ? (run.engine === "lsm" ? 2200 : 2150) : undefined),
+    hasSustainedRuns: true,
+  });
+  expect(choice.rows[0]!.sustained).toMatchObject({ outrunBy: "lsm" });
+  expect(choice.answer.text).not.toContain("Recommended");
 });

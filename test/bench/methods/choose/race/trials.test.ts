@@ -129,8 +129,8 @@ test("progress names the engine that is loaded, and then each trial", () => {
     "loading 1 of 3: hashlog",
     "loading 2 of 3: broken",
     "loading 3 of 3: memory",
-    "trial 1: hashlog",
     "trial 1: memory",
+    "trial 1: hashlog",
     "trial 2: hashlog",
     "trial 2: memory",
   ]);

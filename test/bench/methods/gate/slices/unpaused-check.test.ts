@@ -2,43 +2,36 @@
 // Method: simulate stores in virtual time, with the slicer's calls, and compare with a plain run.
 
 import { expect, test } from "vitest";
-import { type SliceKind, UnpausedCheck } from "../../../../bench/run/slices/unpaused-check.ts";
-import { Random } from "../../../../workloads/random.ts";
-import { drawNormal } from "../../../reports/analysis/samples.ts";
+import { UnpausedCheck } from "../../../../../bench/methods/gate/slices/unpaused-check.ts";
+import { Random } from "../../../../../workloads/random.ts";
+import { drawNormal } from "../../../../reports/analysis/samples.ts";
 
 /** Returns the operations of a millisecond, given the real time and the store's own. */
 type Store = (realMs: number, ownMs: number) => number;
 
 interface Schedule {
-  readonly kind: SliceKind;
   readonly totalMs: number;
   readonly sliceMs: number;
-  /** The time that the other stores take between two slices. */
+  /** The time that the other version takes between two slices. */
   readonly pauseMs: number;
-  /** The store's own time at which the others have finished. */
-  readonly aloneFromMs?: number;
 }
 
-const SHORT: Schedule = { kind: "short", totalMs: 1000, sliceMs: 7, pauseMs: 21 };
-const LONG: Schedule = { kind: "writing", totalMs: 6000, sliceMs: 2000, pauseMs: 4000 };
-const READING: Schedule = { kind: "reading", totalMs: 4000, sliceMs: 200, pauseMs: 400 };
+const SHORT: Schedule = { totalMs: 1000, sliceMs: 7, pauseMs: 21 };
 
-function simulate(store: Store, { kind, totalMs, sliceMs, pauseMs, aloneFromMs }: Schedule) {
+function simulate(store: Store, { totalMs, sliceMs, pauseMs }: Schedule) {
   const length = { ns: 1e6 * totalMs, operations: Number.POSITIVE_INFINITY };
-  const check = new UnpausedCheck(length, kind);
+  const check = new UnpausedCheck(length);
   let realMs = 0;
-  let resumedMs = 0;
+  let slicedMs = 0;
   let now = { ns: 0, operations: 0 };
   for (let ownMs = 1; ownMs <= totalMs; ownMs++) {
     now = { ns: 1e6 * ownMs, operations: now.operations + store(++realMs, ownMs) };
-    // The slicer also asks during a long slice.
-    if (ownMs === totalMs || ownMs % Math.min(sliceMs, 200) !== 0) continue;
-    if (!check.mayPause(now) || ownMs - resumedMs < sliceMs) continue;
+    if (ownMs === totalMs || ownMs % sliceMs !== 0 || !check.mayPause(now)) continue;
     check.onPause(now);
-    resumedMs = ownMs;
-    if (ownMs < (aloneFromMs ?? totalMs)) realMs += pauseMs;
+    slicedMs += sliceMs;
+    realMs += pauseMs;
   }
-  return check.end(now);
+  return { isContradicted: check.end(now)!.contradicted === true, slicedMs };
 }
 
 /** Makes 100 operations in a millisecond, but earns the right to only 30. */
@@ -67,25 +60,19 @@ function createTimer(): Store {
 
 test.each([
   ["a limiter in short slices", () => createLimiter(100), SHORT],
-  ["a limiter in long slices", () => createLimiter(1e6), LONG],
-  ["a limiter with credit for 0.7 s", () => createLimiter(1700), READING],
   ["a limiter that begins late", () => createLimiter(100, 4000), { ...SHORT, totalMs: 10_000 }],
-  ["a limiter whose rivals end early", () => createLimiter(200), { ...READING, aloneFromMs: 900 }],
-  ["a limiter in a run of a few slices", () => createLimiter(200), { ...READING, totalMs: 700 }],
-  ["a limiter that gains only a fifth", () => createLimiter(40), READING],
   ["a timer that falls due in every slice", createTimer, SHORT],
 ])("%s contradicts its slices, unless they have no pauses", (_, create, schedule) => {
   expect(simulate(create(), { ...schedule, pauseMs: 0 }).isContradicted).toBe(false);
   expect(simulate(create(), schedule).isContradicted).toBe(true);
 });
 
-test.each([SHORT, LONG, { ...SHORT, totalMs: 60_000 }, { ...LONG, totalMs: 60_000 }])(
+test.each([SHORT, { ...SHORT, totalMs: 60_000 }])(
   "a steady store runs without a pause for a quarter of its slices, and has those: %j",
   (schedule) => {
-    const { sliced, unpaused, isContradicted } = simulate(() => 100, schedule);
+    const { slicedMs, isContradicted } = simulate(() => 100, schedule);
     expect(isContradicted).toBe(false);
-    expect(unpaused.ns / sliced.ns).toBeGreaterThanOrEqual(0.249);
-    expect(sliced.ns).toBeGreaterThan(unpaused.ns);
+    expect(slicedMs / schedule.totalMs).toBeCloseTo(0.8, 1);
   },
 );
 
@@ -94,9 +81,9 @@ test.each<[string, Store]>([
   ["starts at a third of its speed", (_, ownMs) => (ownMs < 250 ? 30 : 100)],
   ["speeds up", (_, ownMs) => 20 + ownMs / 10],
 ])("all slices count for a store that %s by itself", (_, store) => {
-  const { isContradicted, sliced } = simulate(store, SHORT);
+  const { isContradicted, slicedMs } = simulate(store, SHORT);
   expect(isContradicted).toBe(false);
-  expect(sliced.ns).toBeGreaterThan(0.75e6 * SHORT.totalMs);
+  expect(slicedMs).toBeGreaterThan(0.75 * SHORT.totalMs);
 });
 
 test("a speed that varies by 15 % every 50 ms contradicts the slices in under 3 % of runs", () => {

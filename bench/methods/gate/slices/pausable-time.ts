@@ -1,5 +1,5 @@
-// A clock and timer that can be paused, so that a measurement can yield the machine to other
-// measurements and resume later.
+// A clock and timer that can be paused, so that a measurement can yield the machine to the other
+// version and resume later.
 //
 // A load loop sends all its requests from timer callbacks. To pause it, this class holds back the
 // callbacks, waits for the requests in flight to complete, and then stops the clock. After
@@ -10,9 +10,9 @@
 // I2. At most one pause is pending, and none after `resume`.
 
 import assert from "node:assert";
-import type { Clock } from "../../../engines/storage/machine.ts";
-import type { ReferenceClocks } from "./stopwatch.ts";
-import type { Pausable, Timer } from "./timer.ts";
+import { type Clock, rawClock } from "../../../../engines/storage/machine.ts";
+import type { ReferenceClocks } from "../../../measure/time/stopwatch.ts";
+import type { Pausable, Timer } from "../../../measure/time/timer.ts";
 
 /** System timers may fire early by this many nanoseconds. */
 const EARLY_NS = 1e6;
@@ -23,6 +23,25 @@ const EARLY_NS = 1e6;
 const DRAIN_POLL_NS = 1e6;
 /** Poll interval while a loop cannot be paused, which it reports as Infinity requests. */
 const UNPAUSABLE_POLL_NS = 2e7;
+
+/** A raw clock that excludes the time between `stop` and `start`. */
+export class StoppableClock implements Clock {
+  #excludedNs = 0;
+  #stoppedAtNs: number | undefined;
+
+  now(): number {
+    return (this.#stoppedAtNs ?? rawClock.now()) - this.#excludedNs;
+  }
+
+  stop(): void {
+    this.#stoppedAtNs ??= rawClock.now();
+  }
+
+  start(): void {
+    if (this.#stoppedAtNs !== undefined) this.#excludedNs += rawClock.now() - this.#stoppedAtNs;
+    this.#stoppedAtNs = undefined;
+  }
+}
 
 export class PausableTime implements Clock, Timer {
   readonly reference: ReferenceClocks | undefined;

@@ -1,8 +1,8 @@
-// The runner's side of a worker process that is suspended except while it serves a request.
+// The runner's side of a worker process, which serves one request at a time.
 //
 // Invariants:
-//  I1. After its first request, the process is stopped (SIGSTOP), including all threads and helper
-//      processes of its engine, whenever no request is in progress.
+//  I1. With `suspends`, the process is stopped (SIGSTOP) between its requests, including all
+//      threads and helper processes of its engine.
 //  I2. However the process ends, the current request and all later requests are settled.
 //  I3. The helpers end with the process.
 
@@ -33,17 +33,19 @@ class ProcessEnded extends Error {
   }
 }
 
-interface SuspendedProcessOptions {
+interface WorkerProcessOptions {
   /** The cgroup that limits the process's memory. Default: no limit. */
   readonly group?: MemoryGroup | undefined;
   readonly onOutput?: OnOutput | undefined;
   /** Whether the processes that it starts are its helpers, unlike servers. Default: false. */
   readonly hasHelpers?: boolean;
+  /** Whether it is stopped between its requests. Default: false. */
+  readonly suspends?: boolean;
 }
 
-export class SuspendedProcess<Requests extends RequestMap<Requests>> {
+export class WorkerProcess<Requests extends RequestMap<Requests>> {
   readonly #child: ChildProcess;
-  readonly #options: SuspendedProcessOptions;
+  readonly #options: WorkerProcessOptions;
   readonly #exited: Promise<void>;
   /** The helpers at the last response, each with the function that cancels its removal. */
   readonly #helpers = new Map<number, () => void>();
@@ -52,7 +54,7 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   #stderrTail = "";
 
   /** @param entry the module that serves the requests; it gets `task` from `readTask`. */
-  constructor(entry: URL, task: object, options: SuspendedProcessOptions) {
+  constructor(entry: URL, task: object, options: WorkerProcessOptions) {
     this.#options = options;
     // The worker inherits none of this process's Node flags; use NODE_OPTIONS to pass it flags.
     const command = [process.execPath, fileURLToPath(entry)];
@@ -89,17 +91,15 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
     });
   }
 
-  /**
-   * Sends a request and resumes the process until it has responded. Rejects with the engine's
-   * EngineError, or with ProcessEnded.
-   */
+  /** Resolves to the response. Rejects with the engine's EngineError, or with ProcessEnded. */
   async request<Kind extends keyof Requests & string>(
     kind: Kind,
     args: Requests[Kind]["ask"],
     onNote: (note: unknown) => void = () => {},
   ): Promise<Requests[Kind]["answer"]> {
     if (this.#exitError !== undefined) throw this.#exitError;
-    this.#signal("SIGCONT");
+    const { suspends = false } = this.#options;
+    if (suspends) this.#signal("SIGCONT");
     try {
       return await new Promise((resolve, reject) => {
         this.#onResponse = (response) => {
@@ -116,7 +116,7 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       });
     } finally {
       this.#onResponse = () => {};
-      if (this.#exitError === undefined) this.#signal("SIGSTOP");
+      if (suspends && this.#exitError === undefined) this.#signal("SIGSTOP");
     }
   }
 

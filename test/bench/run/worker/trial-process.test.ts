@@ -1,5 +1,4 @@
-// Goal: the `engines` and `run` commands measure engines in alternating time slices, never two at
-// once.
+// Goal: each trial has the machine to itself, from its start to its end, in rotating order.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,15 +7,15 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { cli } from "../../cli/run-cli.ts";
 
-const OPERATIONS = 8000;
-/** The minimum duration of a read, so that a run spans several slices on any machine. */
+const OPERATIONS = 4000;
+/** The minimum duration of a read, so that a run is long enough to be interrupted. */
 const READ_MS = 0.1;
 
 let dir: string;
 let log: string;
 
 beforeAll(() => {
-  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-slices-"));
+  dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-trials-"));
   log = path.join(dir, "reads");
   for (const name of ["first", "second"]) {
     fs.writeFileSync(
@@ -38,7 +37,7 @@ beforeAll(() => {
              return get(...args);
            };
            engine.close = () => {
-             // Write the log only on close, because writing would lengthen a slice.
+             // Write the log only on close, because writing would slow the reads.
              const text = lines.map((line) => line + "\\n").join("");
              if (text !== "") fs.appendFileSync(${JSON.stringify(log)}, text);
              return close();
@@ -51,11 +50,8 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/**
- * Expects that reads never overlapped. Returns the number of switches between engines, which is 1
- * without slices. A disturbed run may have only two slices (slices/unpaused-check.ts).
- */
-function countEngineSwitches(): number {
+/** Returns the engine of each trial whose reads no other engine has interrupted. */
+function listWholeTrials(): string[] {
   const lines = fs.readFileSync(log, "utf8").trim().split("\n");
   fs.rmSync(log);
   const reads = lines
@@ -63,38 +59,40 @@ function countEngineSwitches(): number {
     .map(([name, at]) => ({ name, at: Number(at) }));
   reads.sort((a, b) => a.at - b.at);
   expect(reads.length).toBeGreaterThanOrEqual(2 * OPERATIONS);
-  const switches = reads.filter(({ name }, i) => i > 0 && name !== reads[i - 1]!.name);
-  for (const read of switches) {
-    expect(read.at - reads[reads.indexOf(read) - 1]!.at).toBeGreaterThanOrEqual(READ_MS);
-  }
-  return switches.length;
+  let count = 0;
+  return reads.flatMap(({ name }, i) => {
+    count = name === reads[i - 1]?.name ? count + 1 : 1;
+    return count % OPERATIONS === 0 ? name! : [];
+  });
 }
 
 const listEngineModules = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
 
-test("`engines` alternates between engines, and never runs two at once", async () => {
+test("`engines` runs each trial without an interruption", async () => {
   const args = ["--engines", listEngineModules().join(), "--benchmarks", "readrandom", "--json"];
   const sizes = ["--records", "100", "--operations", String(OPERATIONS), "--dir", dir];
   const { out, exit } = await cli("engines", ...args, ...sizes);
   expect(exit).toBe(0);
   const { rows } = resultSchema.parse(JSON.parse(out));
-  for (const { operations, elapsedNs } of rows) {
-    expect(operations).toBe(OPERATIONS);
-    // Each engine is timed only during its own slices.
-    expect(elapsedNs).toBeGreaterThan(OPERATIONS * READ_MS * 1e6);
-  }
-  expect(countEngineSwitches()).toBeGreaterThan(1);
+  expect(rows.map(({ operations, slices }) => slices ?? operations)).toEqual([
+    OPERATIONS,
+    OPERATIONS,
+  ]);
+  expect(listWholeTrials().toSorted()).toEqual(["first", "second"]);
 });
 
-test("`run` alternates between engines, and never runs two at once", async () => {
+test("`run` runs each trial without an interruption, and rotates their order", async () => {
   const file = path.join(dir, "file.yaml");
   const workload = `{name: workloadc, records: 100, operations: ${OPERATIONS}}`;
   const engines = JSON.stringify(listEngineModules());
   // At this level, the engines need no check of their durability.
-  fs.writeFileSync(file, `engine: ${engines}\ndurability: memory\nworkload: ${workload}\n`);
+  fs.writeFileSync(
+    file,
+    `engine: ${engines}\ndurability: memory\nworkload: ${workload}\nrepeat: 2\n`,
+  );
   const { exit } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
-  expect(countEngineSwitches()).toBeGreaterThan(1);
+  expect(listWholeTrials().slice(-4)).toEqual(["second", "first", "first", "second"]);
 });
 
 test("an engine whose process dies is reported, and the other engines continue", async () => {

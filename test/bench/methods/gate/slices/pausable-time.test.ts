@@ -2,12 +2,12 @@
 // without the pause.
 
 import { describe, expect, test } from "vitest";
-import { type RunOptions, type RunOutcome, runPhase } from "../../../../bench/measure/phase.ts";
-import { PausableTime } from "../../../../bench/measure/time/pausable-time.ts";
-import type { Batch, Engine } from "../../../../engines/engine.ts";
-import { createWorkloadByName } from "../../../../workloads/catalogue.ts";
-import { DbBenchWorkload } from "../../../../workloads/db-bench/db-bench-workload.ts";
-import { VirtualTime } from "../../virtual-time.ts";
+import { type RunOptions, type RunOutcome, runPhase } from "../../../../../bench/measure/phase.ts";
+import { PausableTime } from "../../../../../bench/methods/gate/slices/pausable-time.ts";
+import type { Batch, Engine } from "../../../../../engines/engine.ts";
+import { createWorkloadByName } from "../../../../../workloads/catalogue.ts";
+import { DbBenchWorkload } from "../../../../../workloads/db-bench/db-bench-workload.ts";
+import { VirtualTime } from "../../../virtual-time.ts";
 
 const STEP_NS = 200_000;
 const PAUSE_NS = 30e9;

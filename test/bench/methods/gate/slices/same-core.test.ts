@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { findCore, moveToCore } from "../../../../bench/run/slices/same-core.ts";
-import { hasProc } from "../../../skips/skips.ts";
+import { findCore, moveToCore } from "../../../../../bench/methods/gate/slices/same-core.ts";
+import { hasProc } from "../../../../skips/skips.ts";
 
 function readStatus(name: string): string {
   const status = fs.readFileSync("/proc/thread-self/status", "utf8");

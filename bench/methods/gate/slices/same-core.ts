@@ -1,7 +1,7 @@
 // Lets a time slice begin on the core on which the last one ended. Cores differ in speed for
-// seconds, as their other hyperthreads come and go, and Linux would keep each store on its own.
+// seconds, as their other hyperthreads come and go, and Linux would keep each version on its own.
 
-import { isLinux64, loadCLibrary } from "../../../engines/storage/c-library.ts";
+import { isLinux64, loadCLibrary } from "../../../../engines/storage/c-library.ts";
 
 const SYMBOLS = {
   sched_getcpu: { return: "int32", arguments: [] },
