@@ -345,8 +345,8 @@ interface LoadSettings {
   /** Arrival process when a rate is set: constant or poisson. Default: constant. */
   readonly arrivals?: OneOrMore<"constant" | "poisson"> | undefined;
   /**
-   * Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times as
-   * fast. There is no warm-up unless `warmup` is set. Default: timestamps are ignored.
+   * Replays a trace at its recorded times: 1 keeps the gaps, 10 is ten times as fast. There is no
+   * warm-up unless `warmup` is set. Default: the gaps are ignored.
    */
   readonly speed?: OneOrMore<number | string> | undefined;
   /** Writes wait until no compaction is due, to measure amplification in a steady state. */

@@ -9,6 +9,7 @@ import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { hasTtls, TRACE } from "../../workloads/patterns/trace.ts";
+import { insertExpiryDeletes } from "../../workloads/traces/expiries.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
 import type { Workload } from "../../workloads/workload.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
@@ -106,7 +107,8 @@ export class SettingsValidator {
     const reason = speed === undefined ? undefined : findTimingProblem(trace, file);
     if (reason !== undefined) return { combination, incompatibility: { reason, at: "speed" } };
     const isOnePass = workload.time === undefined || combination.sequence !== undefined;
-    const { operations = isOnePass ? trace.kinds.length : undefined } = workload;
+    const { length } = speed === undefined ? insertExpiryDeletes(trace) : trace;
+    const { operations = isOnePass ? length : undefined } = workload;
     // With a model, `records` bounds the key space.
     const isModel = readModelSize(file) !== undefined;
     const records = isModel ? workload.records : trace.listKeysToLoad(clients).length;

@@ -364,9 +364,9 @@ const load = settings({
   speed: setting(oneOrMore(speed()).exactOptional(), {
     flag: "--speed <factor>",
     text:
-      "Replays a trace at its recorded times, with its TTLs: 1 keeps the gaps, 10 is ten times " +
-      "as fast. There is no warm-up unless `warmup` is set.",
-    default: "timestamps are ignored",
+      "Replays a trace at its recorded times: 1 keeps the gaps, 10 is ten times as fast. " +
+      "There is no warm-up unless `warmup` is set.",
+    default: "the gaps are ignored",
     targets: ["engine", "sim", "process", "processes", "store"],
   }),
   waitForCompactions: setting(oneOrMore(onOrOff()).exactOptional(), {

@@ -4,6 +4,7 @@ import { createCompressiblePool, createSizedViews, DEFAULT_COMPRESSION_RATIO } f
 import { checkInteger, WorkloadError } from "../errors.ts";
 import { numberProperty, type Properties, PropertyReader } from "../properties.ts";
 import { Random } from "../random.ts";
+import { insertExpiryDeletes } from "../traces/expiries.ts";
 import { restoreFinalDeletes } from "../traces/final-deletes.ts";
 import {
   isWrite,
@@ -37,7 +38,7 @@ interface TraceWorkloadOptions {
   readonly seed: number;
   /** Number of clients in the run phase; the default is 1. */
   readonly clients?: number;
-  /** Whether the trace is replayed at its recorded times, with its TTLs. Default: false. */
+  /** Whether the trace is replayed at its recorded times. Default: false. */
   readonly isTimed?: boolean;
   /**
    * Makes the replay go on for any number of passes. A pass with fewer operations than the trace is
@@ -85,7 +86,6 @@ export class TraceWorkload implements Workload {
   readonly trace: OperationTrace;
   /** Whether a read may find nothing even if the replay deletes nothing. */
   readonly expectsMisses: boolean;
-  private readonly isTimed: boolean;
   private readonly passOperations: number | undefined;
   private readonly loaded: readonly number[];
   private readonly makeValues: () => Uint8Array[];
@@ -105,13 +105,11 @@ export class TraceWorkload implements Workload {
     const sampled = `trace: each pass replays ${passOperations} of its ${length} operations`;
     const source = `${length} operations on ${this.trace.table.count} keys were drawn from a model`;
     const drawn = `trace: ${source}, warm-up included; a run that outlasts them starts over`;
-    const untimed = "trace: its timestamps and TTLs are ignored; add --speed 1 to replay them";
     return [
       ...this.trace.notes,
       ...(isTruncated ? [`trace: ${part}; raise --operations`] : []),
       ...(passOperations < length ? [`${sampled}, in evenly spaced parts`] : []),
       ...(this.trace.format === MODEL_TRACE_FORMAT ? [drawn] : []),
-      ...(hasTtls(this.trace) && !this.isTimed ? [untimed] : []),
     ];
   }
 
@@ -127,10 +125,10 @@ export class TraceWorkload implements Workload {
       compressionratio: numberProperty(String(DEFAULT_COMPRESSION_RATIO), 0, 1),
     });
     const hasPasses = options.passOperations !== undefined;
-    const trace = hasPasses ? restoreFinalDeletes(options.trace) : options.trace;
+    const replayed = isTimed ? options.trace : insertExpiryDeletes(options.trace);
+    const trace = hasPasses ? restoreFinalDeletes(replayed) : replayed;
     const length = trace.kinds.length;
     this.trace = trace;
-    this.isTimed = isTimed;
     // MONITOR and RocksDB do not record the responses, so any read may have been a miss. A
     // read-modify-write may create its record.
     this.expectsMisses =

@@ -2,8 +2,9 @@
 
 import { OperationKind } from "../workload.ts";
 import { describeArrivals } from "./description/arrivals.ts";
-import { describeCache, listExpiries } from "./description/hit-ratios.ts";
+import { describeCache } from "./description/hit-ratios.ts";
 import { LogHistogram } from "./description/log-histogram.ts";
+import { listExpiries } from "./expiries.ts";
 import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "./operation-trace.ts";
 
 const GROWTH_POINTS = 20;

@@ -17,22 +17,11 @@ export function restoreFinalDeletes(trace: OperationTrace): OperationTrace {
   });
   const lost = loaded.filter((key) => isDeleted[key] === 1);
   if (lost.length === 0) return trace;
-  const length = kinds.length + lost.length;
-  const extended = {
-    kinds: new Uint8Array(length).fill(OperationKind.update),
-    keys: new Uint32Array(length),
-    amounts: new Uint32Array(length),
-    redirected: new Uint8Array(length),
-  };
-  for (const name of ["kinds", "keys", "amounts", "redirected"] as const) {
-    extended[name].set(trace[name]);
-  }
-  lost.forEach((key, i) => {
-    extended.keys[kinds.length + i] = key;
-    extended.amounts[kinds.length + i] = firstSizes[key]!;
-  });
   const note = `each pass ends by restoring the ${lost.length} records that it deletes for good`;
-  const readerNotes = [...trace.readerNotes, note];
-  const untimed = { timesUs: undefined, timeProblem: "it was extended" };
-  return Object.assign(Object.create(trace), { ...extended, ...untimed, length, readerNotes });
+  return trace.withInserted(lost.length, note, (i) => ({
+    before: kinds.length,
+    kind: OperationKind.update,
+    key: lost[i]!,
+    amount: firstSizes[lost[i]!]!,
+  }));
 }

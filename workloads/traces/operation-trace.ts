@@ -30,6 +30,15 @@ interface LargestSize {
   readonly line: number;
 }
 
+/** An operation that the file does not have. Its fields are those of the trace's arrays. */
+interface Insertion {
+  /** The position of the operation that follows it, or the length of the trace. */
+  readonly before: number;
+  readonly kind: OperationKind;
+  readonly key: number;
+  readonly amount: number;
+}
+
 const NONE: LargestSize = { bytes: 0, line: 0 };
 
 /** The state of a key according to the rows read so far. Misses do not change it. */
@@ -125,6 +134,40 @@ export class OperationTrace {
       if (redirected[i] === 1 && states[keys[i]!] === KeyState.unused) redirected[i] = 0;
     }
     return this;
+  }
+
+  /**
+   * Returns a copy of a finished trace with further operations, and without times.
+   *
+   * @param describe returns each of the `count` insertions, in the order of their positions
+   */
+  withInserted(count: number, note: string, describe: (i: number) => Insertion): OperationTrace {
+    const length = this.length + count;
+    const kinds = new Uint8Array(length);
+    const keys = new Uint32Array(length);
+    const amounts = new Uint32Array(length);
+    const redirected = new Uint8Array(length);
+    let position = 0;
+    const copyUntil = (end: number, shift: number): void => {
+      for (; position < end; position++) {
+        kinds[position + shift] = this.kinds[position]!;
+        keys[position + shift] = this.keys[position]!;
+        amounts[position + shift] = this.amounts[position]!;
+        redirected[position + shift] = this.redirected[position]!;
+      }
+    };
+    for (let i = 0; i < count; i++) {
+      const { before, kind, key, amount } = describe(i);
+      copyUntil(before, i);
+      kinds[before + i] = kind;
+      keys[before + i] = key;
+      amounts[before + i] = amount;
+    }
+    copyUntil(this.length, count);
+    const operations = { kinds, keys, amounts, redirected, length };
+    const untimed = { timesUs: undefined, expiresUs: undefined, timeProblem: "it was extended" };
+    const readerNotes = [...this.readerNotes, note];
+    return Object.assign(Object.create(this), operations, untimed, { readerNotes });
   }
 
   /** Notes on how the file was interpreted, where that might surprise the user. */

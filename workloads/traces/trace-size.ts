@@ -7,7 +7,7 @@ export interface TraceSize {
   readonly operations: number;
   /** The known value bytes of the records that are loaded before the replay. */
   readonly loadedBytes: number;
-  /** The same after a complete replay; only `loadedBytes` if the trace deletes records. */
+  /** The same after a complete replay; only `loadedBytes` if records are deleted or expire. */
   readonly replayedBytes: number;
   /** The number of loaded records whose size the trace does not give. */
   readonly unsizedRecords: number;
@@ -21,7 +21,7 @@ export function measureTrace(trace: OperationTrace): TraceSize {
     if (bytes < 0) unsizedRecords++;
     else loadedBytes += bytes;
   }
-  const hasDeletes = trace.kinds.includes(OperationKind.delete);
+  const hasDeletes = trace.kinds.includes(OperationKind.delete) || trace.expiresUs !== undefined;
   const replayedBytes = hasDeletes ? loadedBytes : trace.countValueBytes(0);
   return { operations: trace.length, loadedBytes, replayedBytes, unsizedRecords };
 }

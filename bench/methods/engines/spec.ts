@@ -4,6 +4,7 @@ import { AGEING_SIZES } from "../../../workloads/ageing/phases.ts";
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
+import { insertExpiryDeletes } from "../../../workloads/traces/expiries.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { DB_BENCH } from "../../db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
@@ -285,7 +286,9 @@ function withWholeTrace(part: CommandSettings, given: Spec, traces: TraceCache):
   if (problem !== undefined) throw new UsageError(`--speed: ${problem}`);
   // Without a speed, an explicit `--records` sets the operations, as for every other benchmark.
   if (workload.operations !== undefined || (!isTimed && given.records !== undefined)) return part;
-  const operations = Math.max(trace.kinds.length, isTimed ? 0 : workload.records[0]!);
+  const operations = isTimed
+    ? trace.length
+    : Math.max(insertExpiryDeletes(trace).length, workload.records[0]!);
   return { ...part, workload: [{ ...workload, operations: [operations] }] };
 }
 

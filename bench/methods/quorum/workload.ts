@@ -3,6 +3,7 @@
 import { isCatalogueName } from "../../../workloads/catalogue.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import { WRITE_READ } from "../../../workloads/patterns/steady.ts";
+import { insertExpiryDeletes } from "../../../workloads/traces/expiries.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
 import { findAccessProblem } from "../../plan/access.ts";
@@ -90,7 +91,7 @@ async function planWithDefaults(
   if (target === "store" && sample.kinds.includes(OperationKind.scan))
     throw new UsageError(`Cassandra cannot scan keys in order, which ${given} requires`);
   const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;
-  const notes = source.kind === "trace" ? traces.open(given).notes : [];
+  const notes = source.kind === "trace" ? insertExpiryDeletes(traces.open(given)).notes : [];
   const warnings = [
     ...source.warnings,
     ...notes,
@@ -108,7 +109,7 @@ async function planWithDefaults(
 /** As in the other commands, the whole trace is replayed by default. */
 function withTraceSizes(source: WorkloadSource, traces: TraceCache): WorkloadSource {
   if (source.kind !== "trace") return source;
-  const { kinds, table } = traces.open(source.given);
+  const { kinds, table } = insertExpiryDeletes(traces.open(source.given));
   return { ...source, sizes: { records: String(table.count), operations: String(kinds.length) } };
 }
 

@@ -4,7 +4,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { toRepeatable } from "../../../bench/methods/choose/questions/workload.ts";
 import { checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
+import { openTrace } from "../../../bench/system/input/trace-source.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { getConditionsKey } from "../../../reports/stored/conditions.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
@@ -48,6 +50,26 @@ test("each speed replays the whole trace, and an expired key is a miss", async (
       ["EXPIRE", { OK: 1 }],
     ]);
   }
+});
+
+test("without a speed, the whole trace is replayed with a delete for each expiry", async () => {
+  const file = getPath("cache.csv");
+  const writes = Array.from({ length: 20 }, (_, i) => `${i},set,k${i},10,5\n`);
+  fs.writeFileSync(file, `timestamp,op,key,size,ttl\n${writes.join("")}19,get,k0,10,\n`);
+  const { runs } = await planYamlLines(
+    JSON.stringify({ workload: { name: "trace", trace: file } }),
+  );
+  expect(runs[0]!.workload.operations).toBe(36);
+  expect(toRepeatable(openTrace(file), file)).toHaveLength(36);
+
+  const { exit, out, err } = await runEngines("--trace", "timed.csv", "--warmup", "0", "--json");
+  expect(exit, err).toBe(0);
+  const [row] = resultSchema.parse(JSON.parse(out)).rows;
+  expect(row!.perOperation.map(({ operation, returns }) => [operation, returns])).toEqual([
+    ["READ", { OK: 2, NOT_FOUND: 1 }],
+    ["UPDATE", { OK: 1 }],
+    ["DELETE", { OK: 1 }],
+  ]);
 });
 
 test("the probe for a memory limit has no trace, so it does not inherit the speed", async () => {

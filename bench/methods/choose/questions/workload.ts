@@ -5,6 +5,7 @@
 
 import { describeUnusedSettings } from "../../../../reports/text/call-sizes.ts";
 import { isCatalogueName } from "../../../../workloads/catalogue.ts";
+import { insertExpiryDeletes } from "../../../../workloads/traces/expiries.ts";
 import { restoreFinalDeletes } from "../../../../workloads/traces/final-deletes.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 import { OPERATION_NAMES, OperationKind, type Workload } from "../../../../workloads/workload.ts";
@@ -67,8 +68,9 @@ const RESTORING_WRITES_FRACTION_MAX = 0.1;
  * the load writes.
  */
 export function toRepeatable(trace: OperationTrace, file: string): OperationTrace {
-  const repeatable = restoreFinalDeletes(trace);
-  const fraction = repeatable.length / trace.length - 1;
+  const replayed = insertExpiryDeletes(trace);
+  const repeatable = restoreFinalDeletes(replayed);
+  const fraction = repeatable.length / replayed.length - 1;
   if (fraction <= RESTORING_WRITES_FRACTION_MAX) return repeatable;
   const percent = Math.round(100 * fraction);
   throw createUnsteadyError(file, `deletes records for good in ${percent} % of its operations`);

@@ -9,6 +9,7 @@ import { TraceWorkload } from "../../../../workloads/patterns/trace.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
+import { decodeLatin1, takeClientOperations } from "../../../workloads/operation.ts";
 import { VirtualTime } from "../../virtual-time.ts";
 
 const KINDS = { get: OperationKind.read, set: OperationKind.update, del: OperationKind.delete };
@@ -196,12 +197,22 @@ describe("TTLs", () => {
     expect((await replay(trace)).sent.slice(1)).toEqual(["5 set a", "5 del a", "5 get a"]);
   });
 
-  test("get a note if the trace is not replayed in time", () => {
-    const options = { trace: createTrace(lines), operations: 0, valueBytes: 10, seed: 1 };
-    const getNotes = (isTimed: boolean) =>
-      new TraceWorkload({ ...options, isTimed }, new Map()).notes.join();
-    expect(getNotes(false)).toContain("timestamps and TTLs are ignored");
-    expect(getNotes(true)).toBe("");
+  test("become deletes in the same order if the trace is not replayed in time", async () => {
+    const trace = createTrace([
+      ...lines,
+      [3010, "set", "b", 20],
+      [3020, "set", "a", 50],
+      [4000, "get", "b"],
+    ]);
+    const workload = new TraceWorkload(
+      { trace, operations: 0, valueBytes: 10, seed: 1 },
+      new Map(),
+    );
+    const operations = takeClientOperations(workload.runClient(0, 1), workload.operationCount);
+    const commands = new Map<number, string>(Object.entries(KINDS).map(([a, b]) => [b, a]));
+    const sent = operations.map(({ kind, key }) => `${commands.get(kind)} ${decodeLatin1(key)}`);
+    expect(sent).toEqual((await replay(trace)).sent.map((line) => line.replace(/^\d+ /, "")));
+    expect(workload.notes.join()).toContain("TTLs are replayed as deletes (3 of them)");
   });
 });
 
