@@ -321,7 +321,7 @@ export interface EngineStats {
   readonly files?: number;
   /** A benchmark of a single engine replaces it with the size of the engine's folder. */
   readonly diskBytes?: number;
-  /** Space within the files that closing frees. It counts only for the peak size on disk. */
+  /** Space that is kept for later writes, and that a restart frees. It counts only for the peak. */
   readonly reservedDiskBytes?: number;
   /** The part of `diskBytes` in files that compactions have replaced, but not yet deleted. */
   readonly obsoleteBytes?: number;

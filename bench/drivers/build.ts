@@ -52,7 +52,7 @@ const REVISIONS: Readonly<Record<DriverName, number>> = {
   "rocksdb-native": 4,
   "lmdb-native": 4,
   "sqlite-native": 2,
-  pebble: 5,
+  pebble: 6,
   badger: 2,
   bbolt: 2,
   fjall: 3,

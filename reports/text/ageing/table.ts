@@ -25,6 +25,7 @@ export const MEDIAN = defineLatency("p50");
 const STATES = {
   filled: "after the fill",
   aged: "after the overwrites",
+  reopened: "after a kill and a restart",
   deleted: "after the oldest 90 % were deleted",
   refilled: "after 90 % were added",
   snapshot: "after writes under a snapshot",
@@ -44,6 +45,7 @@ export const ROUNDS = ["age-overwrite-1", "age-overwrite-2", "age-overwrite-3"] 
 const COLUMNS: readonly Column[] = [
   { title: ["disk", "filled"], phases: ["age-fill"], metric: DISK_BYTES },
   { title: ["disk", "aged"], phases: ROUNDS, metric: DISK_BYTES },
+  { title: ["disk", "reopened"], phases: ["age-reopen"], metric: DISK_BYTES },
   { title: ["disk", "deleted"], phases: ["age-delete", "age-idle"], metric: DISK_BYTES },
   { title: ["disk", "refilled"], phases: ["age-refill"], metric: DISK_BYTES },
   { title: ["disk", "snapshot"], phases: ["age-snapshot"], metric: DISK_BYTES },

@@ -129,6 +129,17 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
     }
   },
 
+  async spareLogs() {
+    const engine = await fill(await open(SMALL_MEMTABLES), 200);
+    waitUntil(() => engine.stats().compactionDebtBytes === 0);
+    const { reservedDiskBytes = 0 } = engine.stats();
+    assert.ok(reservedDiskBytes > 0 && reservedDiskBytes < sumFileBytes(".log"));
+    await engine.close();
+    const reopened = await open(SMALL_MEMTABLES);
+    assert.equal(reopened.stats().reservedDiskBytes, 0);
+    await reopened.close();
+  },
+
   async blobs() {
     const engine = await open({ settings: { largeValueBytes: 512, compression: false } });
     await (await fill(engine, 1000)).compact!();

@@ -34,6 +34,7 @@ test.skipIf(!HAS_DRIVERS).for([
   ["a last level that is over its size is no debt", "lastLevel"],
   ["the native loop counts the records that it finds and writes", "loop"],
   ["at memory, writes stay in the process until a flush", "buffered"],
+  ["logs that wait to be reused are reserved space, until a restart deletes them", "spareLogs"],
   ["blob files count in the statistics, and compact frees their garbage", "blobs"],
   ["compact frees garbage in blob files even if no table needs it", "oldGarbage"],
   ["young blob files are neither rewritten nor a debt, except in compact", "youngGarbage"],

@@ -53,14 +53,21 @@ function print(...stores: Row[][]): string {
 
 const flatten = (text: string) => text.replace(/\s+/g, " ");
 
-test("there is one table with a row for each engine, and no winner", () => {
+test("each engine has a row of sizes and one of its other values, and none wins", () => {
   const text = print(makeStore("steady"), makeStore("other"));
-  expect(text).toMatch(/^steady( +50\.0){6} +40\.0 +9\.00 µs +12\.0 ms +2\.00 µs\nother /m);
-  expect(text.match(/^engine /gm)).toHaveLength(1);
+  expect(text).toMatch(/^steady( +50\.0){7}\nother /m);
+  expect(text).toMatch(/^steady +40\.0 +9\.00 µs +12\.0 ms +2\.00 µs\nother /m);
+  expect(text.match(/^engine /gm)).toHaveLength(2);
   expect(text).toContain("Ageing had no large effect on steady and other.");
   expect(text).toContain("After the deletes and a wait, all still had over half of the size");
   expect(text).not.toMatch(/fastest|ahead|rank/);
   expect(Math.max(...text.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(100);
+});
+
+test("the table shows whether the restart or the deletes have freed space", () => {
+  const text = print(makeStore("logs", { "age-reopen": { disk: 30 }, "age-delete": { disk: 28 } }));
+  expect(text).toMatch(/^engine +filled +aged +reopened +deleted /m);
+  expect(text).toMatch(/^logs +50\.0 +50\.0 +30\.0 +28\.0 /m);
 });
 
 test.each<[Partial<Record<PhaseName, Values>>, string]>([
@@ -108,7 +115,7 @@ test("a stopped phase says how far it got, and the later sizes are not compared"
     return { ...row, cutShortOf: 5000, ageing: { ...row.ageing!, stop: "disk" } };
   });
   const text = print(stopped, makeStore("steady"));
-  expect(text).toMatch(/^hog( +50\.0){4} +\(9000\) +– /m);
+  expect(text).toMatch(/^hog( +50\.0){5} +\(9000\) +–$/m);
   expect(flatten(text)).toContain(
     "hog: age-snapshot stopped after 2,000 of 5,000 operations, to keep the disk from filling",
   );

@@ -325,6 +325,8 @@ func (e *engine) Stats() (map[string]any, error) {
 		compacted += level.TableBytesCompacted + level.BlobBytesCompacted - level.BlobBytesFlushed
 	}
 	stats["levels"], stats["compactionDebtBytes"] = levels, e.estimateDebtBytes(m)
+	// Pebble keeps flushed logs to overwrite them later, and deletes them when it opens the store.
+	stats["reservedDiskBytes"] = m.WAL.ObsoletePhysicalSize
 	stats["bytesWritten"] = map[string]uint64{
 		"log": m.WAL.BytesWritten, "table": flushed, "merge": compacted,
 	}
