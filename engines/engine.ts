@@ -346,6 +346,8 @@ export interface EngineStats {
     readonly sha256: string;
     readonly hasAssertions: boolean;
     readonly hasHardwareCrc?: boolean;
+    /** Its speed as a fraction of a proper build's, if ringbench has chosen a slower one. */
+    readonly relativeSpeed?: number;
     readonly optionsFileSha256?: string;
   };
   /** The source of the engine's code in a driver, such as "the crate lmdb-master-sys 0.2.6". */

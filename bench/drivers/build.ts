@@ -49,7 +49,7 @@ const LOCK_RETRY_NS = 200e6;
  * version, so that baselines and histories note the change, and journals do not mix revisions.
  */
 const REVISIONS: Readonly<Record<DriverName, number>> = {
-  "rocksdb-native": 4,
+  "rocksdb-native": 5,
   "lmdb-native": 4,
   "sqlite-native": 2,
   pebble: 6,

@@ -35,6 +35,12 @@ const HIDDEN_SETTINGS = {
   addsBlobCollection: { kind: "boolean", default: false, meaning: "" },
 } as const;
 
+/**
+ * The jar's library, which computes checksums in software, has this fraction of the rate of a build
+ * from source (docs/results/engines.md). Verdicts allow for it, unless the user named the library.
+ */
+const SOFTWARE_CRC_SPEED = 0.83;
+
 const HASH_DIGITS = 12;
 /** RocksDB's LOG begins with the facts of its build. */
 const LOG_HEAD_BYTES = 64 * 1024;
@@ -89,8 +95,7 @@ export function extendRocksdb({ runtime, ...description }: DriverDescription): E
         const opened = readOpenedStore(path.join(options.dir, "data"));
         const ignoredOptions = checkOptionsUsed(requested, opened, options);
         addExport(engine, request, opened, options);
-        const optionsFile = String(settings.optionsFile);
-        return addFacts(engine, library, { ...opened, ignoredOptions }, optionsFile, request);
+        return addFacts(engine, library, { ...opened, ignoredOptions }, settings, request);
       } catch (error) {
         await engine.close();
         throw error;
@@ -186,12 +191,15 @@ function addFacts(
   engine: Engine,
   file: string,
   opened: OpenedStore,
-  optionsFile: string,
+  settings: Settings,
   { assumptions }: RocksRequest,
 ): Engine {
   const readStats = engine.stats.bind(engine);
   const { version, hasHardwareCrc } = opened;
   const effectiveOptions = Object.fromEntries(opened.options);
+  const isSlowDefault = hasHardwareCrc === false && settings.library === "";
+  const speed = isSlowDefault && { relativeSpeed: SOFTWARE_CRC_SPEED };
+  const optionsFile = String(settings.optionsFile);
   const fileHash = optionsFile !== "" && { optionsFileSha256: hashLibrary(optionsFile) };
   const { ignoredOptions = [] } = opened;
   const ignored = ignoredOptions.length > 0 && { ignoredOptions };
@@ -200,7 +208,7 @@ function addFacts(
     if (library === undefined) {
       const { sha256, hasAssertions } = inspectLibrary(file);
       const crc = hasHardwareCrc !== undefined && { hasHardwareCrc };
-      library = { version, sha256, hasAssertions, ...crc, ...fileHash };
+      library = { version, sha256, hasAssertions, ...crc, ...speed, ...fileHash };
     }
     const stats = readStats();
     const assumption = assumptions.join("; ");

@@ -28,6 +28,7 @@ import {
   mergeEncoded,
 } from "./latencies.ts";
 import { getModelError } from "./model-error.ts";
+import { readOverheadFactor } from "./overhead.ts";
 import { countStepErrors, countStepWrites, findStep, listStepNames } from "./steps.ts";
 
 /** A `count` is a whole number, and a `number` may have a fraction. */
@@ -499,7 +500,6 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
   }
   if (lateness > 0) Object.assign(samples, { latenessFactor: Math.exp(lateness / samples.size) });
   if (hasLowerBounds(rows, metric)) Object.assign(samples, { isLowerBound: true });
-  if (!rows.some((row) => row.driverOverhead ?? row.cluster?.costProfile)) return samples;
   const overheadFactor = readMedian(rows, { read: (row) => readOverheadFactor(row, metric) });
   const modelError = readMedian(rows, { read: (row) => readModelError(row, metric) });
   const allowances = {
@@ -518,23 +518,6 @@ function readModelError({ cluster }: Row, { kind, name }: Metric): number | unde
   if (error === undefined || (kind !== "rate" && kind !== "latency")) return undefined;
   const latency = /(?:^|\.)(?:p50|mean)$/.test(name) ? error.p50 : error.p99;
   return Math.min(MODEL_ERROR_MAX, kind === "rate" ? error.throughput : latency);
-}
-
-/** The overhead is measured on another store, so it may seem to be all of an operation's time. */
-const OVERHEAD_SHARE_MAX = 0.9;
-
-function readOverheadFactor(row: Row, metric: Metric): number | undefined {
-  const share = readOverheadShare(row, metric);
-  return share === undefined ? undefined : 1 / (1 - share);
-}
-
-/** Returns the part of a time or a rate that the overhead of a driver accounts for, 0 to 0.9. */
-export function readOverheadShare(row: Row, metric: Metric): number | undefined {
-  const isTime = metric.kind === "latency" || metric.name === "cpuNs";
-  const value = row.driverOverhead && (isTime || metric.kind === "rate") && metric.read(row);
-  if (!value) return undefined;
-  const operationNs = isTime ? value : (1e9 * (row.generators?.length ?? 1)) / value;
-  return Math.min(OVERHEAD_SHARE_MAX, row.driverOverhead!.operationNs / operationNs);
 }
 
 /** Returns the median over repeated runs. For any metric, use `readShownValue` (summary.ts). */

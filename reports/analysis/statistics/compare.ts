@@ -9,7 +9,7 @@
 //  4. The interval is that of Student's t. Other entries of the experiment add degrees of freedom,
 //     but outside a race they can only raise the variance of a pair (`estimateVariance`).
 //  5. A value of zero has no logarithm. Such samples get Fieller's interval of the ratio of means.
-//  6. A lead must also exceed what the loser's driver costs it beyond the winner's.
+//  6. A lead must also exceed what the loser's driver and its build cost it beyond the winner's.
 //  7. If repeats share a store, the interval allows for an assumed difference between stores.
 //  8. A lead of or over a simulated entry must also exceed the errors of the models.
 //  9. The interval of a latency includes what a late load generator may have added to it.

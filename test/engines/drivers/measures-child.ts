@@ -162,7 +162,8 @@ const CASES: Readonly<Record<string, () => Promise<void>>> = {
 
   blobCollection: onAndOff(async (isOn) => {
     const off = "enable_blob_garbage_collection=false";
-    const engine = await create({ largeValueBytes: 512, options: isOn ? "" : off });
+    const options = isOn ? "" : off;
+    const engine = await create({ largeValueBytes: 512, statistics: true, options });
     await fill(engine, 1000, 1000);
     assertMeasures(engine);
     await engine.compact();

@@ -263,9 +263,21 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
     }
   });
 
+  test("by default, nothing is counted, and a slow library states its speed", () => {
+    const script = `const store = await openEngine("${ENGINE}", { dir, settings: { library } });
+      console.log(JSON.stringify(store.stats()));
+      await store.close();`;
+    const { bytesWritten, library }: EngineStats = JSON.parse(runScript(script, ""));
+    expect(bytesWritten).toBeUndefined();
+    expect(library!.relativeSpeed).toBe(library!.hasHardwareCrc ? undefined : 0.83);
+    // A user who names a library wants a verdict on that library.
+    const named = path.join(process.env.RINGBENCH_DRIVERS!, "librocksdb.so");
+    expect(JSON.parse(runScript(script, named)).library).not.toHaveProperty("relativeSpeed");
+  });
+
   test("blob files count as written bytes, are collected, and go away in a compaction", () => {
     const script = `const { randomBytes } = await import("node:crypto");
-      const settings = { largeValueBytes: 4096 };
+      const settings = { largeValueBytes: 4096, statistics: true };
       const store = await openEngine("${ENGINE}", { dir, settings, cacheBytes: 2 ** 20 });
       const measureBlobs = () => fs.globSync(dir + "/data/*.blob")
         .reduce((sum, file) => sum + (fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0);
@@ -347,7 +359,8 @@ describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${ENGINE} (needs RINGBENCH_DRIV
   });
 
   test("the compaction debt is 0 only after all flushes and compactions", () => {
-    const script = `const store = await openEngine("${ENGINE}", { dir, cacheBytes: 2 ** 20 });
+    const script = `const settings = { statistics: true };
+      const store = await openEngine("${ENGINE}", { dir, settings, cacheBytes: 2 ** 20 });
       for (let i = 0; i < 5000; i++) store.put(Buffer.from(String(i % 999)), Buffer.alloc(1000));
       while (store.stats().compactionDebtBytes > 0);
       const { bytesWritten } = store.stats();

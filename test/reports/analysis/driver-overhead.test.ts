@@ -4,8 +4,14 @@ import { expect, test } from "vitest";
 import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
 import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
 import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
-import { OPS_PER_SEC, P99, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
+import {
+  DISK_BYTES,
+  OPS_PER_SEC,
+  P99,
+  readSamples,
+} from "../../../reports/analysis/metrics/metrics.ts";
 import { compare } from "../../../reports/analysis/statistics/compare.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { describeVerdict } from "../../../reports/text/comparison-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
@@ -60,6 +66,26 @@ test.each([
       expect(comparison.isWithinOverhead).toBe(verdict === "inconclusive" || undefined);
     }
   }
+});
+
+function withSlowBuild(rows: readonly Row[]): Row[] {
+  const library = { version: "1", sha256: "0", hasAssertions: false, relativeSpeed: 0.83 };
+  return rows.map((row) => ({ ...row, stats: { library, diskBytes: 1 } }));
+}
+
+test.each([
+  ["does not lose by less than its bias", makeRows(1150), makeRows(1000), "inconclusive"],
+  ["does not tie", makeRows(1000), makeRows(1000), "inconclusive"],
+  ["loses by more than its bias", makeRows(1250), makeRows(1000), "worse"],
+  ["keeps its adapter's allowance", makeRows(1250, 100), makeRows(1000), "inconclusive"],
+  ["wins", makeRows(1000), makeRows(1100), "better"],
+  ["loses to another slow build", makeRows(1150), withSlowBuild(makeRows(1000)), "worse"],
+])("a slow build %s", (_, rows, rivalRows, verdict) => {
+  for (const metric of [OPS_PER_SEC, P99]) {
+    const [a, b] = [withSlowBuild(rows), rivalRows].map((each) => readSamples(each, metric));
+    expect(compare(a!, b!, { better: metric.better! }).verdict).toBe(verdict);
+  }
+  expect(readSamples(withSlowBuild(rows), DISK_BYTES).overheadFactor).toBeUndefined();
 });
 
 /** The lead is 1.2 times, and 300 ns of overhead can explain 1.33 times. */

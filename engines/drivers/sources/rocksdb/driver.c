@@ -23,8 +23,7 @@ RB_DESCRIBE("{\"name\":\"rocksdb-native\",\"description\":\"RocksDB through its 
             "the background.\","
             "  \"Memtables, tables and levels are sized from the cache, and memtables are charged "
             "to it.\","
-            "  \"A manual compaction also rewrites the last level and all blob files.\","
-            "  \"Statistics are on.\"],"
+            "  \"A manual compaction also rewrites the last level and all blob files.\"],"
             "\"settings\":{"
             "\"library\":{\"kind\":\"path\",\"default\":\"\","
             "\"defaultText\":\"the library of `drivers build`\","
@@ -35,8 +34,8 @@ RB_DESCRIBE("{\"name\":\"rocksdb-native\",\"description\":\"RocksDB through its 
             "\"meaning\":\"options to change, such as `num_levels=5;compression=kZSTD`\"},"
             "\"forceCompact\":{\"kind\":\"boolean\",\"default\":true,"
             "\"meaning\":\"`compact` also rewrites the last level and all blob files\"},"
-            "\"statistics\":{\"kind\":\"boolean\",\"default\":true,"
-            "\"meaning\":\"count bytes written, cache hits and filter checks\"}}}");
+            "\"statistics\":{\"kind\":\"boolean\",\"default\":false,"
+            "\"meaning\":\"count bytes written, cache hits, filter checks and stall time\"}}}");
 
 rocksdb_api rocksdb;
 
