@@ -55,26 +55,65 @@ export interface DiskUsage {
   readonly fileBytes: readonly number[];
 }
 
+/** The type of ZFS in statfs(2). */
+export const ZFS_TYPE = 0x2fc12fc1;
+
 /**
  * Measures a folder while its engine may be running. Neither number of a file is its size: a map is
  * a sparse file with a length far beyond its blocks, and a log has blocks beyond its length.
+ *
+ * ZFS counts blocks seconds after a write, and compresses them, so there the lengths replace them.
  */
 export function measureDiskUsage(dir: string): DiskUsage {
   const files = listFileSizes(dir);
-  const fileBytes = files.map(({ blocks }) => 512 * blocks);
-  const usedBytes = sum(files, ({ size, blocks }) => Math.min(size, 512 * blocks));
+  const fileBytes = files.map(({ allocatedBytes }) => allocatedBytes);
+  const usedBytes = sum(files, ({ size, allocatedBytes }) => Math.min(size, allocatedBytes));
   return { allocatedBytes: sum(fileBytes), usedBytes, fileBytes };
 }
 
-function listFileSizes(dir: string): fs.Stats[] {
+function listFileSizes(dir: string): { size: number; allocatedBytes: number }[] {
   try {
+    const isZfs = fs.statfsSync(dir).type === ZFS_TYPE;
     return fs.readdirSync(dir).flatMap((name) => {
       const file = path.join(dir, name);
       const stats = fs.statSync(file, { throwIfNoEntry: false });
-      return stats?.isDirectory() ? listFileSizes(file) : (stats ?? []);
+      if (stats === undefined) return [];
+      if (stats.isDirectory()) return listFileSizes(file);
+      const { size, blocks } = stats;
+      return { size, allocatedBytes: isZfs ? findEndOfData(file, size) : 512 * blocks };
     });
   } catch {
     // The engine has no folder, or a compaction has just removed this one.
     return [];
+  }
+}
+
+const ZEROS = Buffer.alloc(64 * 1024);
+
+/**
+ * Returns the length without the zeros at the end, to within 64 KiB, because Badger and fjall
+ * create their logs at full length. SEEK_HOLE would make ZFS sync the file during a measurement.
+ */
+function findEndOfData(file: string, size: number): number {
+  const step = ZEROS.length;
+  let low = 0;
+  let high = size;
+  try {
+    const descriptor = fs.openSync(file, "r");
+    try {
+      // The bisection begins at the end, where most files have data.
+      for (let at = size - step; at >= low; at = Math.floor((low + high - step) / 2)) {
+        const block = Buffer.alloc(step);
+        fs.readSync(descriptor, block, 0, step, at);
+        if (block.equals(ZEROS)) high = at;
+        else low = at + step;
+      }
+    } finally {
+      fs.closeSync(descriptor);
+    }
+    return high;
+  } catch {
+    // A compaction removed the file after it was listed.
+    return 0;
   }
 }

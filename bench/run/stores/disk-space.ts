@@ -10,7 +10,7 @@ import { isLocallyOpened } from "../../plan/engine-defaults.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { findExistingAncestor } from "../../system/data-dir.ts";
-import { measureDiskUsage } from "../../system/data-files.ts";
+import { measureDiskUsage, ZFS_TYPE } from "../../system/data-files.ts";
 import { readJobMemory } from "../../system/process/job-memory.ts";
 import { UsageError } from "../../system/usage.ts";
 import { getFreeDiskBytes } from "./capacity.ts";
@@ -28,7 +28,7 @@ export const KEPT_STORES: DiskUse = { keepsAll: true, reusesFolder: true };
 
 const UNCOMPRESSED_ENGINES: readonly string[] = ["hashlog", "memory", "lmdb", "sqlite"];
 /** The types of Btrfs and ZFS in statfs(2). */
-const COMPRESSING_FILE_SYSTEMS: readonly number[] = [0x9123683e, 0x2fc12fc1];
+const COMPRESSING_FILE_SYSTEMS: readonly number[] = [0x9123683e, ZFS_TYPE];
 
 interface Store {
   readonly run: PlannedRun;

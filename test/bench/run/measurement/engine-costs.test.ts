@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { DiskMeter } from "../../../../bench/measure/costs/disk-meter.ts";
 import { DISK_BYTES, SPACE_AMPLIFICATION } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
@@ -30,6 +30,24 @@ test("a file counts with its length or its blocks, whichever is less, and withou
   fs.rmSync(path.join(dir, "sparse"));
   expect(meter.addSize({ reservedDiskBytes: 0 }).diskBytes).toBe(3);
   expect(meter.peakBytes).toBeGreaterThan(MIB + 3);
+});
+
+test("on ZFS, whose blocks are late and compressed, a file counts to the end of its data", () => {
+  const dir = newDir();
+  const data = Buffer.alloc(MIB, 1);
+  fs.writeFileSync(path.join(dir, "table"), Buffer.concat([data, Buffer.alloc(MIB), data]));
+  fs.writeFileSync(path.join(dir, "log"), data);
+  fs.truncateSync(path.join(dir, "log"), 100 * MIB);
+  const { statSync } = fs;
+  using _type = vi.spyOn(fs, "statfsSync").mockReturnValue({ type: 0x2fc12fc1 } as never);
+  using _blocks = vi.spyOn(fs, "statSync").mockImplementation((file) => {
+    return Object.assign(statSync(file), { blocks: 1 });
+  });
+  const meter = new DiskMeter(dir);
+  const { diskBytes } = meter.addSize({ reservedDiskBytes: 0 });
+  expect(diskBytes).toBeGreaterThanOrEqual(4 * MIB);
+  expect(diskBytes).toBeLessThan(4.2 * MIB);
+  expect(meter.peakBytes).toBe(diskBytes);
 });
 
 test("an engine that keeps nothing in its folder keeps its own size", () => {
