@@ -33,6 +33,8 @@ export interface ChooseSpec {
   readonly data?: OneOrMore<string | number> | undefined;
   /** --need <limit,...>: limits, such as "read p99 < 1 ms" (default: none) */
   readonly need?: OneOrMore<string | number> | undefined;
+  /** --allow-scratch: also recommend engines whose store a power loss can destroy */
+  readonly allowScratch?: boolean | undefined;
   /** --scale-to <bytes>: scale the data down to this size, and --memory in proportion */
   readonly scaleTo?: OneOrMore<string | number> | undefined;
   /** --growth <on|off>: also measure a quarter of the data (default: on from 128MB) */

@@ -134,6 +134,13 @@ const choiceRowSchema = z.object({
   /** How the engine's durability differs from the usual meaning of the requested level. */
   durabilityNote: z.string().optional(),
   /**
+   * Present if the engine writes this fast only as a scratch store, which a power loss can destroy.
+   * `passed-over`: it is ruled out for that reason. `fallback`: it competes, because no other
+   * engine was shown to qualify. `accepted`: it competes, because of `--allow-scratch`. Absent for
+   * `start`, for the profiles of one engine, and in earlier releases.
+   */
+  scratchOnly: z.enum(["passed-over", "fallback", "accepted"]).optional(),
+  /**
    * The largest compaction backlog that remained despite waiting for compactions, at the start or
    * the end of any trial.
    */

@@ -29,7 +29,7 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
   if (results.length === 0) return [];
   const own = results.flatMap((result, i) => {
     const notes = [
-      ...listRunNotes(result),
+      ...listRunNotes(result, results.length === 1),
       ...listChoiceNotes(result),
       ...listStalenessNotes(result),
       ...warnOfSmallEngineShare(result).map((text) => createNote("bottleneck", text)),

@@ -1,5 +1,6 @@
 // The notes that follow from the rows of one result: reasons why its numbers may be unreliable.
 
+import { listScratchOnly } from "../analysis/choice/rivals.ts";
 import { explainPartialRow, listReportSubjects } from "../analysis/groups.ts";
 import { findMeasuredBy } from "../analysis/measured-by.ts";
 import { getGeneratorLateness } from "../analysis/metrics/late-generator.ts";
@@ -36,7 +37,8 @@ const STORE_NOTE_KINDS: readonly NoteKind[] = [
   "unsliced",
 ];
 
-export function listRunNotes(result: Result): Note[] {
+/** @param showsAnswers whether the answers of the result's choices are shown beside the notes */
+export function listRunNotes(result: Result, showsAnswers = true): Note[] {
   const { rows, skipped, choices = {}, typedNotes = [] } = result;
   const rowName = createRunNamer(result);
   const excluded = Object.values(choices).flatMap((choice) => choice.rows.map((it) => it.failure));
@@ -45,6 +47,11 @@ export function listRunNotes(result: Result): Note[] {
   // The answer of ageing has the times of single operations, which the generator does not change.
   const explainHeldUpClients = (row: Row) => listTexts(row.ageing ? [] : [row], "bottleneck")[0];
   const hasShortRunNote = typedNotes.some(({ kind }) => kind === "short-run");
+  const explainDurability = ({ benchmark, stats, durabilityNote }: Row) => {
+    const isInAnswer = showsAnswers && listScratchOnly(choices[benchmark]?.rows ?? []).length > 0;
+    // Earlier releases stored the note in rows without writes too.
+    return isInAnswer || stats.writes === 0 ? [] : (durabilityNote ?? []);
+  };
   const byKind: readonly (readonly [NoteKind, readonly string[]])[] = [
     ["partial", warnOfPartialRuns(result, rowName)],
     ["failure", warnOfFailedRuns(result, rowName)],
@@ -57,11 +64,7 @@ export function listRunNotes(result: Result): Note[] {
     ["not-comparable", describeRuns(result, rowName, "Not comparable:", explainIncomparableRun)],
     ["not-comparable", warnOfDifferentWork(result)],
     ["missed-fault", describeRuns(result, rowName, "Too short:", findLateFault)],
-    [
-      "durability",
-      // Earlier releases stored the note in rows without writes too.
-      describeStores(result, (row) => (row.stats.writes !== 0 && row.durabilityNote) || []),
-    ],
+    ["durability", describeStores(result, explainDurability)],
     ["unchecked", warnOfUncheckedRuns(result)],
     ["unchecked", describeStores(result, ({ checks }) => listOmittedChecks(checks))],
     ["bottleneck", describeRuns(result, rowName, "The load generator was late in", explainLateRun)],

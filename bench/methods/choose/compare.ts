@@ -69,7 +69,7 @@ async function measureAnswer(
   question: PreparedQuestion,
   options: SideBySideOptions,
 ): Promise<MeasuredAnswer | undefined> {
-  const { seconds, requirements, leftOutShare, scale, compressionRatio } = question;
+  const { seconds, requirements, leftOutShare, scratchRisk, scale, compressionRatio } = question;
   const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs, harnessMs, curveMs, growthMs } = estimateStages(question);
   const { trialsMs, roundsMin } = planRace(question);
@@ -77,7 +77,7 @@ async function measureAnswer(
   const workload = question.workload.name;
   const ratePerSec = getFixedRate(question);
   const hasSustainedRuns = sustainedSeconds > 0;
-  const asked = { workload, ratePerSec, requirements, leftOutShare, hasSustainedRuns };
+  const asked = { workload, ratePerSec, requirements, leftOutShare, hasSustainedRuns, scratchRisk };
   const { session } = options;
   await using run = new SideBySide(options);
   const { records } = run;

@@ -121,7 +121,7 @@ export async function answerByTuning(
   options: Options,
   stores: KeptStores | undefined,
 ): Promise<AnsweredQuestion | undefined> {
-  const { profiles = [], workload, requirements, leftOutShare } = question;
+  const { profiles = [], workload, requirements, leftOutShare, scratchRisk } = question;
   const { session } = options;
   const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs } = estimateStages(question);
@@ -145,7 +145,7 @@ export async function answerByTuning(
   };
   const answered = !isTunedRace(question)
     ? toTuningAnswer(question, await tune({ ...task, ...engines[0]! }))
-    : toRaceAnswer(question, await tuneAndRace({ ...task, engines, leftOutShare }));
+    : toRaceAnswer(question, await tuneAndRace({ ...task, engines, leftOutShare, scratchRisk }));
   if (answered === undefined && session.signal.aborted) {
     const missing = isTunedRace(question) ? "the tuned engines" : "every profile";
     session.warn(

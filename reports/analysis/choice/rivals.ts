@@ -14,8 +14,18 @@ export function isRanked({
 }
 
 /** Returns whether a requirement, the fixed rate or its sustained run rules the engine out. */
-export function isRuledOut({ misses, shortfall, sustained }: ChoiceRow): boolean {
+function isDisqualified({ misses, shortfall, sustained }: ChoiceRow): boolean {
   return (misses ?? shortfall ?? sustained?.problem) !== undefined;
+}
+
+/** Returns whether the engine is disqualified, or has to give way to those that keep their data. */
+export function isRuledOut(row: ChoiceRow): boolean {
+  return isDisqualified(row) || row.scratchOnly === "passed-over";
+}
+
+/** Returns the scratch-only engines against which nothing else speaks, fastest first. */
+export function listScratchOnly(rows: readonly ChoiceRow[]): ChoiceRow[] {
+  return rows.filter((row) => row.scratchOnly && isRanked(row) && !isDisqualified(row));
 }
 
 /** Returns whether the engine is ranked and was shown to meet every requirement. */

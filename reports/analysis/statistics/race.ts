@@ -44,6 +44,8 @@ export interface RaceOptions {
   readonly entrants?: readonly string[];
   /** The entrants that may beat others, because only their speed is still open. Default: all. */
   readonly contenders?: readonly string[];
+  /** The entrants that remain even if they are slower. Default: none. */
+  readonly unbeatable?: readonly string[];
 }
 
 export interface Defeat {
@@ -77,7 +79,7 @@ export function evaluateRace(entries: ReadonlyMap<string, Samples>, options: Rac
       const rivals = remaining.filter((name) => contenders.includes(name));
       const beaten = remaining.flatMap((name) => {
         const by = findStrongestRival(name, rivals, comparePair);
-        return by === undefined ? [] : [{ name, by }];
+        return by === undefined || options.unbeatable?.includes(name) ? [] : [{ name, by }];
       });
       // Entries that ran in different rounds can beat each other in a circle.
       if (rivals.every((rival) => beaten.some(({ name }) => name === rival))) break;

@@ -8,6 +8,7 @@ import { isBasedOn, summarizeRuns } from "../../analysis/choice/metrics.ts";
 import {
   findRivalEngines,
   isRuledOut,
+  listScratchOnly,
   listTrialCounts,
   mayMeetRequirements,
 } from "../../analysis/choice/rivals.ts";
@@ -47,7 +48,7 @@ import { showsMetric } from "../../text/quorum/simulated-values.ts";
 import { describeSetLead } from "../../text/verdict-text.ts";
 import type { ChartProblem } from "../chart-spec.ts";
 
-export type Mark = "best" | "ahead" | "as fast" | "undecided" | "ruled out";
+export type Mark = "best" | "ahead" | "as fast" | "undecided" | "ruled out" | "scratch only";
 
 export interface Estimate {
   readonly value: number;
@@ -245,6 +246,8 @@ function markChoiceRow(choice: Choice, row: ChoiceRow): Mark | undefined {
   const { engine, failure } = row;
   const [best = "", ...equivalent] = choice.answer.engines;
   if (failure !== undefined) return undefined;
+  if (row.scratchOnly === "passed-over" && listScratchOnly(choice.rows).includes(row))
+    return "scratch only";
   if (isRuledOut(row)) return "ruled out";
   if (row.beaten && !equivalent.includes(engine)) return undefined;
   if (mayMeetRequirements(row)) return "undecided";

@@ -30,6 +30,7 @@ const MARKS: Readonly<Record<Mark, string>> = {
   "as fast": "equivalent to the best (within 5 %)",
   undecided: "may be as fast",
   "ruled out": "does not meet a requirement, or does not sustain the rate",
+  "scratch only": "is this fast only as a store that a power loss can destroy",
 };
 
 /** More cards than this would bury the rest of the report, so the others are collapsed. */

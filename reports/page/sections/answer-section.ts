@@ -11,11 +11,12 @@ import type { Note } from "../../model/row/row-notes.ts";
 import {
   adviseOnChoice,
   describeChoice,
+  describeScratchOnly,
   formatStoredChoice,
   summarizeChoices,
 } from "../../text/choice/answer.ts";
 import { listChoiceReasons } from "../../text/choice/sentences.ts";
-import { adviseOnWorkloads } from "../../text/choice/start-advice.ts";
+import { adviseOnWorkloads, readStartFlags } from "../../text/choice/start-advice.ts";
 import { buildTuningTable, listTuningReasons } from "../../text/choice/tunings.ts";
 import { splitSentences } from "../../text/layout/wrap.ts";
 import { labelWorkload } from "../../text/names/workload-names.ts";
@@ -136,8 +137,13 @@ function composeAnswer(results: readonly Result[], verdicts: readonly StatedVerd
   const labelled = Object.entries(choices).map(([title, choice]) => {
     return [labelWorkload(title), choice] as const;
   });
-  const sentences = [summarizeChoices(new Map(labelled))];
-  return { sentences, details: adviseOnWorkloads(results[0]!), reasons: [], boards };
+  const isStart = readStartFlags(results[0]!) !== undefined;
+  const sentences = [summarizeChoices(new Map(labelled), !isStart)];
+  const risks = labelled.flatMap(([label, choice]) => {
+    const text = describeScratchOnly(choice).join(" ");
+    return text === "" ? [] : `${label}: ${text}`;
+  });
+  return { sentences, details: [...risks, ...adviseOnWorkloads(results[0]!)], reasons: [], boards };
 }
 
 /** Whether all results come from `sim`, which checks guarantees and ranks nothing. */

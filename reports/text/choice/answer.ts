@@ -19,6 +19,7 @@ import {
   isRuledOut,
   isUnconfirmed,
   listNotMeasured,
+  listScratchOnly,
   mayMeetRequirements,
 } from "../../analysis/choice/rivals.ts";
 import { HELD_UP } from "../../analysis/metrics/held-up.ts";
@@ -64,6 +65,38 @@ function formatChoiceText(choice: AnsweredChoice): string {
 
 /** Returns the sentences of the answer. The first is its headline. */
 export function describeChoice(choice: AnsweredChoice): string[] {
+  return [...describeRanking(choice), ...describeScratchOnly(choice)];
+}
+
+/** Names the fastest scratch-only engine and its risk, and what the alternative to it is. */
+export function describeScratchOnly(choice: AnsweredChoice): string[] {
+  const { rows, answer } = choice;
+  const [fastest, ...slower] = listScratchOnly(rows);
+  if (fastest === undefined) return [];
+  const label = ({ engine }: ChoiceRow) => formatEngineLabel(engine, rows);
+  const sentences = [
+    `${label(fastest)} reached ${formatSpeed(choice, fastest)}, but only as a scratch store, ` +
+      "which a power loss can destroy.",
+  ];
+  if (slower.length > 0)
+    sentences.push(`${joinWithConjunction(slower.map(label))} ran with the same risk.`);
+  const safe = rows.find((row) => !row.scratchOnly && isContender(row));
+  if (safe === undefined) {
+    return [
+      ...sentences,
+      "No safer engine was shown to qualify. To avoid the risk, use --durability group.",
+    ];
+  }
+  if (rows.indexOf(safe) < rows.indexOf(fastest) || answer.engines.length === 0) return sentences;
+  return [
+    ...sentences,
+    fastest.scratchOnly === "accepted"
+      ? `Of the safer engines, ${label(safe)} was ahead, with ${formatSpeed(choice, safe)}.`
+      : "If you can load your data again, add --allow-scratch.",
+  ];
+}
+
+function describeRanking(choice: AnsweredChoice): string[] {
   const { rows, answer } = choice;
   const lead = findChoiceLead(choice);
   if (lead === undefined) return describeMissingLeader(choice);
@@ -221,8 +254,15 @@ function describeMissingLeader(choice: RankedChoice): string[] {
   return [`Inconclusive: ${describeNotMeasured(missing)}, ${rest}.`];
 }
 
-/** Returns the one sentence on several choices, which are keyed by the names of their workloads. */
-export function summarizeChoices(choices: ReadonlyMap<string, Choice>): string {
+/**
+ * Returns the one sentence on several choices, which are keyed by the names of their workloads.
+ *
+ * @param mayRecommend false for `start`, which ranks by speed alone, whatever an engine risks
+ */
+export function summarizeChoices(
+  choices: ReadonlyMap<string, Choice>,
+  mayRecommend = true,
+): string {
   const rows = [...choices.values()].flatMap((choice) => choice.rows);
   const names = new Set(rows.map(({ engine }) => formatEngineLabel(engine, rows)));
   if (names.size === 1) return `Only ${[...names][0]} was measured.`;
@@ -249,7 +289,8 @@ export function summarizeChoices(choices: ReadonlyMap<string, Choice>): string {
   const common = all[0]!.answer.engines.filter((engine) => {
     return all.every(({ answer }) => answer.engines.includes(engine));
   });
-  if (common.length === 0 || leads.some(({ outcome }) => outcome !== "win" && outcome !== "tie"))
+  const isDecided = leads.every(({ outcome }) => outcome === "win" || outcome === "tie");
+  if (!mayRecommend || common.length === 0 || !isDecided)
     return `${scope && `Of the engines that qualify, `}${summarizeLeads(leads)}`;
   const equal = leads.some(({ outcome }) => outcome === "tie") ? ", or equivalent to it," : "";
   const where = all.length === 2 ? "both workloads" : `all ${all.length} workloads`;
@@ -263,7 +304,9 @@ function describeUnconfirmed(
   outrun: ChoiceRow | undefined,
 ): string[] {
   const label = (engine: string) => formatEngineLabel(engine, rows);
-  const ruledOut = rows.filter((row) => leaders!.includes(row.engine) && !isContender(row));
+  const ruledOut = rows.filter((row) => {
+    return leaders!.includes(row.engine) && !isContender(row) && row.scratchOnly !== "passed-over";
+  });
   const unconfirmed = rows.filter(
     (row) =>
       !leaders!.includes(row.engine) &&

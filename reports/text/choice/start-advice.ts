@@ -37,7 +37,7 @@ function planLongerRun(open: readonly (readonly [string, Choice])[], comparisons
 export const START_SECONDS = 110;
 
 /** Returns the flags of a result of `start`, by their names; undefined for any other result. */
-function readStartFlags({ experiment }: Pick<Result, "experiment">) {
+export function readStartFlags({ experiment }: Pick<Result, "experiment">) {
   return (experiment as { start?: Readonly<Record<string, unknown>> } | undefined)?.start;
 }
 

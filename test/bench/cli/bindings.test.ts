@@ -60,14 +60,12 @@ testWithEngine(
       expect(new Set(rows.map(({ engine }) => engine))).toEqual(new Set(["lmdb", "memory"]));
       expect(rows.filter(({ stats }) => stats.durability !== undefined)).toEqual([]);
       expect(out).toMatch(/^lmdb \(binding\) +\d/m);
-      expect(out).toMatch(
-        /^! lmdb: the measured writes did not sync, so a power loss may destroy/m,
-      );
+      expect(out).toMatch(/^Recommended: memory, .*\nlmdb .* only as a scratch store/m);
       for (const result of [`${dir}/new`, writeAsOld(`${dir}/new`, `${dir}/old`)]) {
         await cli("report", result);
         const page = read(`${result}/report.html`);
         expect(page).toContain("lmdb (binding)");
-        expect(page).toContain("lmdb: the measured writes did not sync");
+        expect(page).toContain("only as a scratch store");
         expect(page).not.toContain("(binding) (binding)");
       }
     });

@@ -3,7 +3,11 @@
 // the engines, and its `tuning` the outcome of `--try`.
 
 import { findChoiceLead } from "../../../../reports/analysis/choice/lead.ts";
-import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
+import {
+  isRuledOut,
+  isUnconfirmed,
+  mayMeetRequirements,
+} from "../../../../reports/analysis/choice/rivals.ts";
 import { readMedian } from "../../../../reports/analysis/metrics/metrics.ts";
 import {
   formatBytes,
@@ -108,8 +112,16 @@ function formatChoiceCells(choice: Choice): [answer: string, lead: string] {
       rows.some((row) => row.notMeasured || mayMeetRequirements(row));
     return [isOpen ? "undecided" : "none qualifies", ""];
   }
-  const labels = answer.engines.map((engine) => formatEngineLabel(engine, rows));
-  if (lead.outcome === "alone") return [labels[0]!, "compared with no other engine"];
+  const labels = answer.engines.map((engine) => {
+    const isScratch = rows.some((row) => row.engine === engine && row.scratchOnly);
+    return `${formatEngineLabel(engine, rows)}${isScratch ? " (scratch only)" : ""}`;
+  });
+  if (lead.outcome === "alone") {
+    const reason = rows.some(isRuledOut)
+      ? "no other engine qualifies"
+      : "compared with no other engine";
+    return [labels[0]!, reason];
+  }
   if (lead.outcome === "tie") return [joinWithConjunction(labels, "or"), EQUIVALENT];
   const { ratio, interval, over } = toMargin(choice, lead) ?? {};
   const relation = ratePerSec === undefined ? "" : " better p99 than";

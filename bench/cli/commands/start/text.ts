@@ -63,7 +63,7 @@ export function formatComparison(
     ...formatTable(table, width),
     ...formatLegend([table], { best: "shown to be the fastest", ahead: "ahead, but no verdict" }),
     "",
-    ...formatAnswerLines([summarizeChoices(new Map(byLetter))], width),
+    ...formatAnswerLines([summarizeChoices(new Map(byLetter), false)], width),
     ...(isCompared ? wrapText(basis, width, "  ").map((line) => withStyle("dim", line)) : []),
     "",
   ];

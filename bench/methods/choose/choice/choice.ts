@@ -39,6 +39,7 @@ import { mergeCosts } from "../../../measure/costs/costs.ts";
 import type { EngineRecord, TrialSample } from "../engine-record.ts";
 import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
+import { isScratchOnly, markScratchOnly, type ScratchRisk } from "./scratch.ts";
 import { findShortfall } from "./shortfall.ts";
 import { checkTrialSteadiness } from "./steady.ts";
 import { evaluateSustainedRuns, LEADERS_MAX, MAX_LATENCY } from "./sustained-run.ts";
@@ -63,6 +64,8 @@ export interface ChoiceOptions {
   readonly leftOutShare?: number | undefined;
   /** Whether the leaders get sustained runs, which the records have once they are done. */
   readonly hasSustainedRuns?: boolean;
+  /** Default: scratch-only engines are ranked like any other, and are not marked. */
+  readonly scratchRisk?: ScratchRisk | undefined;
 }
 
 /**
@@ -75,8 +78,11 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
   const { workload, ratePerSec, requirements = [], limitErrorFraction } = options;
   const records = all.filter(isPersistent);
   const harness = options.harness ?? all.find((record) => !isPersistent(record));
-  const { leftOutShare, hasSustainedRuns } = options;
-  const sustainedRuns = evaluateLeaders(records, options);
+  const { leftOutShare, hasSustainedRuns, scratchRisk } = options;
+  const scratchOnly = records
+    .filter((each) => scratchRisk && isScratchOnly(each, getWorkloadRows(each.starts, workload)))
+    .map(({ engine }) => engine.name);
+  const sustainedRuns = evaluateLeaders(records, scratchOnly, options);
   const rows = records.map((record) => {
     const sustained = sustainedRuns.get(record.engine.name);
     const row = { ...buildChoiceRow(record, workload), ...(sustained && { sustained }) };
@@ -97,7 +103,8 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
       .map(({ wish: requirement }) => requirement);
     return { ...row, wishes: evaluated, ...(misses.length > 0 && { misses }) };
   });
-  const { rows: sorted, ...ordering } = orderRows(records, sortChoiceRows(rows), options);
+  const marked = markScratchOnly(rows, scratchOnly, scratchRisk);
+  const { rows: sorted, ...ordering } = orderRows(records, sortChoiceRows(marked), options);
   const leaders = records.flatMap(({ engine, sustained }) => (sustained ? engine.name : []));
   const confirmed = (hasSustainedRuns === false || leaders.length > 0) && { leaders };
   const ranked = { rows: sorted, ratePerSec, leftOutShare, ...confirmed, ...ordering };
@@ -160,12 +167,15 @@ export function evaluateChoiceRace(
   const isOutrun = ({ sustained }: ChoiceRow) => {
     return rows.some((other) => other.engine === sustained?.outrunBy && !isRuledOut(other));
   };
+  // An engine whose limits are still open may yet displace a fallback, however slow it is.
+  const hasFallback = rows.some(({ scratchOnly }) => scratchOnly === "fallback");
   return evaluateRace(new Map(entries), {
     looks: looks!,
     method: choice.method,
     better: ratePerSec === undefined ? "higher" : "lower",
     entrants: rows.flatMap((row) => (isRanked(row) && !isRuledOut(row) ? row.engine : [])),
     contenders: rows.flatMap((row) => (isContender(row) && !isOutrun(row) ? row.engine : [])),
+    unbeatable: rows.flatMap((row) => (hasFallback && !row.scratchOnly ? row.engine : [])),
   });
 }
 
@@ -188,14 +198,17 @@ export function selectLeaders(
 
 function evaluateLeaders(
   records: readonly EngineRecord[],
-  { workload, requirements = [] }: ChoiceOptions,
+  scratchOnly: readonly string[],
+  { workload, requirements = [], scratchRisk }: ChoiceOptions,
 ): ReadonlyMap<string, SustainedRun> {
   const ranked = records.filter((record) => isRanked(checkRecord(record, workload)));
   const hasStallLimit = requirements.some(({ metric }) => metric.name === MAX_LATENCY.name);
   const allTrials = ranked.map(({ starts }) => getWorkloadRows(starts, workload));
   const leaders = ranked.flatMap((record, i) => {
     const run = getSustainedRow(record, workload);
-    const shared = { name: record.engine.name, trials: allTrials[i]!, hasStallLimit };
+    const { name } = record.engine;
+    const isLastResort = scratchRisk === "declined" && scratchOnly.includes(name);
+    const shared = { name, trials: allTrials[i]!, hasStallLimit, isLastResort };
     return run === undefined ? [] : [{ ...shared, run, trace: record.sustained!.sample!.trace }];
   });
   return evaluateSustainedRuns(leaders, allTrials);

@@ -11,6 +11,7 @@ import {
   findSecondsToDecide,
   isContender,
   isRanked,
+  mayMeetRequirements,
 } from "../../../../reports/analysis/choice/rivals.ts";
 import {
   DISK_BYTES,
@@ -141,8 +142,9 @@ function formatRemark(row: ChoiceRow): string {
   if (shortfall !== undefined) return "below the rate";
   if (misses !== undefined) return `misses ${misses[0]}`;
   if (sustained?.problem !== undefined) return "not sustained";
-  if (!isContender(row)) return "may miss a limit";
-  return row.unreclaimed === undefined ? "" : formatUnreclaimed(row.unreclaimed);
+  if (mayMeetRequirements(row) && !isContender(row)) return "may miss a limit";
+  const unreclaimed = row.unreclaimed && formatUnreclaimed(row.unreclaimed);
+  return [row.scratchOnly && "scratch only", unreclaimed].filter(Boolean).join(", ");
 }
 
 function formatCell({ read, format }: ChoiceColumn, row: ChoiceRow): string {

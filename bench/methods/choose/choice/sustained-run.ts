@@ -57,6 +57,8 @@ export interface Leader {
   readonly trace?: { readonly passOperations: number; readonly keyCount: number } | undefined;
   /** Whether a limit of the user decides which pauses are acceptable. */
   readonly hasStallLimit: boolean;
+  /** Whether it is recommended only if no other engine qualifies. It then outruns only its kind. */
+  readonly isLastResort?: boolean;
 }
 
 /** @param allTrials the trials of every ranked engine, whose noise is pooled */
@@ -72,7 +74,7 @@ export function evaluateSustainedRuns(
     return { low: low / (1 + DEFAULT_MARGIN), factor: Math.sqrt(high / low) + DEFAULT_MARGIN };
   };
   const evaluated = leaders.map((leader) => {
-    const { name, trials, run } = leader;
+    const { name, isLastResort, trials, run } = leader;
     const isOpen = run.loop.kind === "open";
     const rateMetric = isOpen ? OPS_PER_SEC : CHOICE_OPS_PER_SEC;
     const fall = findFall(leader, rateMetric, predict(trials, rateMetric).low);
@@ -80,11 +82,13 @@ export function evaluateSustainedRuns(
     const speed = isOpen ? 1 / P99.read(run)! : (fall?.opsPerSec ?? rateMetric.read(run)!);
     const { factor } = predict(trials, isOpen ? P99 : rateMetric);
     const trialSpeed = isOpen ? 1 / readMedian(trials, P99)! : readMedian(trials, rateMetric)!;
-    return { name, speed, trialSpeed, factor, summary: summarize(leader, rateMetric), problem };
+    const summary = summarize(leader, rateMetric);
+    return { name, isLastResort, speed, trialSpeed, factor, summary, problem };
   });
   return new Map(
-    evaluated.map(({ name, speed, trialSpeed, factor, summary, problem }) => {
+    evaluated.map(({ name, isLastResort, speed, trialSpeed, factor, summary, problem }) => {
       const outrunBy = evaluated.find((other) => {
+        if (other.isLastResort && !isLastResort) return false;
         const needed = Math.max(1, factor * Math.min(1, other.trialSpeed / trialSpeed));
         return other.speed > (other.problem === undefined ? needed : 1) * speed;
       })?.name;

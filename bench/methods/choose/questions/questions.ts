@@ -33,6 +33,7 @@ import {
 import { planDraw, readModelSize } from "../../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import { parseRequirements } from "../choice/requirements.ts";
+import type { ScratchRisk } from "../choice/scratch.ts";
 import { describeWorkloadConfig, readTrialSettings, type SharedSettings } from "./config.ts";
 import { type ComparedEngine, listComparedEngines } from "./experiment.ts";
 import { type SizedQuestion, scaleQuestion } from "./limits.ts";
@@ -168,6 +169,7 @@ export interface QuestionSettings extends SizedQuestion {
   readonly engines: readonly ComparedEngine[];
   readonly servers: readonly StoreAddressFlags[];
   readonly seconds: number;
+  readonly scratchRisk: ScratchRisk;
   /** Whether to also measure a smaller store. If undefined, it depends on the data size. */
   readonly hasGrowth: boolean | undefined;
 }
@@ -217,6 +219,7 @@ function readQuestion(
     dataBytes,
     bounds,
     requirements,
+    scratchRisk: spec.allowScratch ? "accepted" : "declined",
     compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
       durability: part.durability[0]!,

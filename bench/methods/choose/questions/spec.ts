@@ -53,6 +53,10 @@ const OWN_FIELDS: readonly Field[] = [
     text: 'limits, such as "read p99 < 1 ms" (default: none)',
   },
   {
+    flag: "--allow-scratch",
+    text: "also recommend engines whose store a power loss can destroy",
+  },
+  {
     flag: "--scale-to <bytes>",
     text: "scale the data down to this size, and --memory in proportion",
   },
@@ -121,6 +125,7 @@ export interface ChooseSpec {
   readonly trace?: string;
   readonly data?: string;
   readonly need?: string;
+  readonly allowScratch?: true;
   readonly arrivals?: string;
   readonly engines: string;
   readonly try?: true;

@@ -8,6 +8,7 @@
 //  4. If an engine that beat others was ruled out in step 1 or 3, those come back, and get a
 //     further stage.
 
+import { listScratchOnly } from "../../../../reports/analysis/choice/rivals.ts";
 import { CHOICE_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Look } from "../../../../reports/analysis/statistics/race.ts";
 import { joinWithConjunction } from "../../../../reports/format.ts";
@@ -64,7 +65,7 @@ class EngineRace {
   readonly looks: Look[] = [];
   readonly #run: SideBySide;
   readonly #options: RaceOptions;
-  /** The engines that were beaten at the last evaluation, by workload. */
+  /** The engines that were beaten or passed over at the last evaluation, by workload. */
   readonly #beaten = new Map<string, readonly string[]>();
   /** The workloads in which an engine has come back since the last stage began. */
   readonly #returned = new Map<string, Set<string>>();
@@ -183,17 +184,25 @@ class EngineRace {
   #recordReturns(workload: string, { rows, candidates }: Choice): void {
     const returned = this.#beaten.get(workload)?.filter((name) => candidates!.includes(name)) ?? [];
     this.#returned.set(workload, new Set([...(this.#returned.get(workload) ?? []), ...returned]));
+    const out = rows.filter(({ beaten, scratchOnly }) => beaten || scratchOnly === "passed-over");
     this.#beaten.set(
       workload,
-      rows.flatMap(({ engine, beaten }) => (beaten ? engine : [])),
+      out.map(({ engine }) => engine),
     );
   }
 }
 
-/** An engine whose load generator was late may yet get enough valid trials. */
+/**
+ * An engine whose load generator was late may yet get enough valid trials. The answer states the
+ * rate of the fastest scratch-only engine, so that one gets as many trials as a leader needs.
+ */
 function listRacing({ candidates, rows }: Choice): string[] {
+  const [scratch] = listScratchOnly(rows);
   return [
     ...candidates!,
+    ...(scratch?.scratchOnly === "passed-over" && scratch.trials! < ROUNDS_MIN
+      ? [scratch.engine]
+      : []),
     ...rows.flatMap(({ engine, notMeasured }) => (notMeasured ? engine : [])),
   ];
 }

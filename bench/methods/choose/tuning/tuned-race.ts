@@ -18,6 +18,7 @@ import {
 import { formatVersionedEngine } from "../../../../reports/stored/rows.ts";
 import { buildChoice, collectRateSamples, isConclusive, selectLeaders } from "../choice/choice.ts";
 import { isTailMetric } from "../choice/requirements.ts";
+import type { ScratchRisk } from "../choice/scratch.ts";
 import { LEADERS_MAX, SUSTAINED_SECONDS_MIN } from "../choice/sustained-run.ts";
 import { type EngineRecord, getRound } from "../engine-record.ts";
 import type { ComparedEngine } from "../questions/experiment.ts";
@@ -54,6 +55,7 @@ export interface TunedRaceTask extends Omit<TuningTask, keyof EngineTask> {
   readonly engines: readonly EngineTask[];
   /** See `Choice`. */
   readonly leftOutShare?: number | undefined;
+  readonly scratchRisk?: ScratchRisk;
 }
 
 export interface TunedRace {
@@ -178,6 +180,7 @@ function evaluateRace(
     workload,
     requirements,
     leftOutShare: task.leftOutShare,
+    scratchRisk: task.scratchRisk,
     looks: [{ round, errorRate }],
     limitErrorFraction: errorFraction,
     hasSustainedRuns: sustained !== undefined,
