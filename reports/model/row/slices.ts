@@ -11,6 +11,9 @@ export const slicesSchema = z.object({
   unpausedOpsPerSec: z.number().optional(),
   /** In `choose` and `start` of earlier releases: the rate at the end of the warm-up. */
   warmupOpsPerSec: z.number().optional(),
-  /** Set if the stretches contradicted the slices, so that the row was measured without them. */
+  /**
+   * Set if the stretches contradicted the slices. `gate ab` discards such a row. In a stored result
+   * of an earlier release, the row has been measured again without slices.
+   */
   contradicted: z.literal(true).optional(),
 });
