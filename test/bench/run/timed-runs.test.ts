@@ -74,6 +74,17 @@ test.each([
   expect(rehearsal![0]!.workload.operations).toBe(operations);
 });
 
+test.each([
+  [{}, 20_000],
+  [{ load: { rate: 500 } }, 50],
+  [{ workload: { name: "diurnal", records: 50, time: "2s" } }, 0],
+])("a timed experiment is warmed up if it is steady: %j", async (settings, warmupOperations) => {
+  const workload = { name: "workloada", records: 50, time: "2s" };
+  const file = save("timed.json", { engine: "memory", repeat: 1, workload, ...settings });
+  const { trials } = await measure(`run ${file} --out ${dir}/timed-${warmupOperations}`);
+  expect(trials.at(-1)!.runs[0]!.workload).toMatchObject({ warmupOperations });
+});
+
 test("a store whose fillrandom was cut short gets as many keys as the fill leaves", async () => {
   const { trials } = await measure(`${ENGINES} --records 10000 --benchmarks fillrandom,overwrite`);
   expect(makeWorkload(toSharedWorkload(trials.at(-1)!.runs[1]!)).loadCount(0, 1)).toBe(6322);

@@ -2,9 +2,8 @@
 // processes with the same engine and data differ in speed for as long as they run.
 //
 //  1. Another process loads the store (run/stores/aged-store.ts).
-//  2. A trial continues the store of the last one if that has overwritten records, because
-//     compactions reach their level only after many writes. Otherwise it gets a new store, since
-//     equally loaded stores differ too, unless loading takes too long or the store is kept.
+//  2. Equally loaded stores differ too, so each trial gets a new one. It continues the last one
+//     instead if that is kept, takes too long to load, or is too large to be overwritten in a trial.
 //  3. The trials of a round run one after the other, in rotating order. They leave out the
 //     workloads that a race has stopped, and end with `kill -9`.
 //  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is
@@ -17,6 +16,7 @@ import type { Row } from "../../../../reports/model/result.ts";
 import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../../../measure/progress.ts";
 import { countRowOperations, countWrites } from "../../../measure/result.ts";
+import { isWritingMuch } from "../../../measure/steadiness/warmup.ts";
 import type { PlannedRun, PlannedTrial } from "../../../plan/planned-run.ts";
 import { orderRepeat, type TrialShape } from "../../../plan/protocol.ts";
 import { planPasses } from "../../../plan/trace-passes.ts";
@@ -82,6 +82,8 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
+  /** The engines that keep writing to one store. */
+  readonly #continuing = new Set<EngineRecord>();
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -256,8 +258,8 @@ export class SideBySide {
       const warmupSeconds = this.#countWorkloads(record) * shape.warmupSeconds;
       return estimateTrialMs({ warmupSeconds, seconds: 0 }, [record.engine]);
     });
-    const loadsMs =
-      this.#reloads && this.#rounds > 0 ? racing.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP) : [];
+    const reloaded = racing.filter((record) => this.#rounds > 0 && this.#getsNewStore(record));
+    const loadsMs = reloaded.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP);
     const otherMs = sum([...overheadsMs, ...loadsMs]);
     return { measuredMs: 1000 * this.#seconds * this.#sumFactors(), otherMs };
   }
@@ -292,6 +294,10 @@ export class SideBySide {
   get #quietObserver(): RunObserver {
     const { signal, warn } = this.#options.session;
     return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
+  }
+
+  #getsNewStore(record: EngineRecord): boolean {
+    return this.#reloads && !this.#continuing.has(record);
   }
 
   #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
@@ -333,7 +339,7 @@ export class SideBySide {
           const shape = { ...this.#options.shape, seconds: this.#seconds };
           const trial = await this.#createTrial(record, label, shape);
           const prepare = async (observer: RunObserver): Promise<void> => {
-            if (!this.#reloads || this.#rounds === 1) return;
+            if (!this.#getsNewStore(record) || this.#rounds === 1) return;
             const startNs = session.clock.now();
             await store.load({ ...observer, progress: SILENT_PROGRESS });
             record.loadRounds!.push(this.#rounds);
@@ -349,7 +355,6 @@ export class SideBySide {
         for (const { record, sample } of results.map(({ trial }) => trial.request)) {
           if (sample !== undefined) onSample(record, sample);
         }
-        if (isOverwriting(results.flatMap(({ rows }) => rows))) this.#reloads = false;
       },
     });
   }
@@ -401,6 +406,7 @@ export class SideBySide {
         return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
       },
       onRows: async (rows, observer) => {
+        if (!isLoad && isPartlyOverwritten(rows)) this.#continuing.add(record);
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
         const reopenMs = await this.#measureReopen(record, observer);
         const reopened = reopenMs !== undefined && { reopenMs };
@@ -442,9 +448,19 @@ export class SideBySide {
   }
 }
 
-/** A store that mainly gets new records must be loaded again, or it outgrows the stated data. */
-function isOverwriting(rows: readonly Row[]): boolean {
-  return sum(rows, countWrites) > 2 * sum(rows, (row) => countRowOperations(row, ["INSERT"]));
+/**
+ * Returns whether a trial has begun to overwrite its store, but has not got through it. Compactions
+ * have not reached their level then, and a new store for each trial would keep them from it.
+ */
+function isPartlyOverwritten(rows: readonly Row[]): boolean {
+  const total = (count: (row: Row) => number) => {
+    return sum(rows, (row) => count(row) * (1 + (1e6 * (row.timedWarmup?.ms ?? 0)) / row.elapsedNs));
+  };
+  const inserts = total((row) => countRowOperations(row, ["INSERT"]));
+  const overwrites = total(countWrites) - inserts;
+  const isWriting = isWritingMuch(overwrites, total((row) => row.operations));
+  // A store that mainly gets new records would outgrow the stated data.
+  return isWriting && overwrites > inserts && overwrites < rows[0]!.records;
 }
 
 export function isLocal({ server }: ComparedEngine): boolean {

@@ -111,6 +111,20 @@ test.each([
   expect({ loadRounds, reopened }).toEqual(expected);
 });
 
+test.each([
+  { name: "workloada", records: 100, loadRounds: [1, 2, 3] },
+  { name: "workloada", records: 1000, loadRounds: [1] },
+  { name: "workloadd", records: 1000, loadRounds: [1, 2, 3] },
+])("trials continue a store that one of them cannot overwrite: %j", async (given) => {
+  const { loadRounds, ...workload } = given;
+  const timed = createTimedExecutor({ loadMs: () => 100, overheadMs: () => 100 });
+  const workloads = [{ ...workload, valueBytes: 100, properties: {} }];
+  await using run = createComparison(timed, { workloads });
+  await run.load();
+  await run.runRounds(stopAfter(3));
+  expect(run.records[0]!.loadRounds).toEqual(loadRounds);
+});
+
 test("spare time makes trials longer, and only then more", async () => {
   const measure = async (seconds: number) => {
     const timed = createTimedExecutor({ overheadMs: () => 500 });

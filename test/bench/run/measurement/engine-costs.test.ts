@@ -70,6 +70,13 @@ test("the size that an engine claims is replaced, in the row and in its samples"
   }
 });
 
+test("the statistics of an engine leave out the warm-up", async () => {
+  const size = "--records 100 --value 1000 --operations 100 --warmup 5000";
+  const [row] = (await measure(`--engines hashlog --workload workloadc ${size}`)).rows as [Row];
+  expect(row.stats.userBytesRead).toBeGreaterThanOrEqual(100 * 1000);
+  expect(row.stats.userBytesRead).toBeLessThan(200 * 1000);
+});
+
 test("inserts and deletes leave the space amplification known", async () => {
   const mix = "--property insertproportion=3 --property deleteproportion=1";
   const rest = "--property readproportion=0 --property updateproportion=0";
