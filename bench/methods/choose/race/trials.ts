@@ -454,11 +454,17 @@ export class SideBySide {
  */
 function isPartlyOverwritten(rows: readonly Row[]): boolean {
   const total = (count: (row: Row) => number) => {
-    return sum(rows, (row) => count(row) * (1 + (1e6 * (row.timedWarmup?.ms ?? 0)) / row.elapsedNs));
+    return sum(
+      rows,
+      (row) => count(row) * (1 + (1e6 * (row.timedWarmup?.ms ?? 0)) / row.elapsedNs),
+    );
   };
   const inserts = total((row) => countRowOperations(row, ["INSERT"]));
   const overwrites = total(countWrites) - inserts;
-  const isWriting = isWritingMuch(overwrites, total((row) => row.operations));
+  const isWriting = isWritingMuch(
+    overwrites,
+    total((row) => row.operations),
+  );
   // A store that mainly gets new records would outgrow the stated data.
   return isWriting && overwrites > inserts && overwrites < rows[0]!.records;
 }

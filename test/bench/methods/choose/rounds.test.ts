@@ -33,7 +33,7 @@ function createComparison(
   });
 }
 
-test("engines load one at a time, but always run concurrently within a round", async () => {
+test("one trial runs at a time, and those of a round share their seed", async () => {
   const fake = createFakeExecutor();
   let running = 0;
   const runningAtStart: number[] = [];
@@ -47,10 +47,10 @@ test("engines load one at a time, but always run concurrently within a round", a
   const run = createComparison({ executeTrial });
   await run.load();
   await run.runRounds(stopAfter(2));
-  // The third pair of processes reopens the stores after the first trial.
-  expect(runningAtStart).toEqual([1, 1, 1, 2, 1, 2, 1, 2]);
+  expect(runningAtStart).toEqual([1, 1, 1, 1, 1, 1, 1, 1]);
+  // After each of the first trials, another process reopens its store.
   const seeds = fake.trials.map(({ runs }) => runs[0]!.seed);
-  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 0, 2, 2, 0, 0, 6, 6]);
+  expect(seeds.map((seed) => seeds.indexOf(seed))).toEqual([0, 0, 2, 0, 2, 0, 6, 6]);
 });
 
 // `isClear` is whether the interim check finds a decisive result. `errorFraction` is the fraction

@@ -21,7 +21,10 @@ async function chargeCompaction(isAged: boolean, debts: number[]): Promise<numbe
   const left = [...debts];
   const measurement = new Measurement(run as PlannedRun, {
     workload: createWorkloadByName("workloada", SIZES),
-    store: { supports: memoryModule.supports, stats: () => ({ compactionDebtBytes: left.shift()! }) },
+    store: {
+      supports: memoryModule.supports,
+      stats: () => ({ compactionDebtBytes: left.shift()! }),
+    },
     observer: { settle: async () => SETTLING },
     isFirst: true,
   });

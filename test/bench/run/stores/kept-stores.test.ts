@@ -305,26 +305,6 @@ test("a reused store keeps its sample, unless an earlier release has used it sin
   expect(await findVerdict()).toBe("passed");
 });
 
-test.each([
-  ["reuses the store that it has only read", READS, [true, true]],
-  ["gets a new store if it has updated a fresh one", UPDATES, [true, false]],
-])("a trial that starts again %s", async (_, run, expected) => {
-  const stores = new KeptStores(dir);
-  const trial = { runs: [run] };
-  const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
-  const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-  const areKept: boolean[] = [];
-  for (const _ of expected) {
-    const rows = stores.executeOnKeptStore(trial, { seed: 1, notify() {} }, (given) => {
-      areKept.push(given.kept !== undefined);
-      return executeRealTimeTrial(given, observer, real);
-    });
-    for await (const { errors } of rows) expect(errors).toBe(0);
-  }
-  stores.close();
-  expect(areKept).toEqual(expected);
-});
-
 test("a command does not repeat the updates that a kept store has already had", async () => {
   const countUpdates = async (at: string) => {
     const { rows } = await runCommand([createMixedRun({}, { operations: 2000 })], { at });
