@@ -54,8 +54,6 @@ function createRow({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns
 }
 
 interface InvocationOptions {
-  /** The scheduler's capacity for concurrent runs. The default is enough for all of them. */
-  readonly capacityBytes?: number;
   readonly plan: ExperimentPlan;
   readonly disk: MemoryDisk;
   readonly execute: ExecuteRun;
@@ -64,7 +62,7 @@ interface InvocationOptions {
 
 /** Simulates one invocation of the program. However it ends, its process is killed afterwards. */
 async function runExperiment({ plan, disk, execute, ...options }: InvocationOptions) {
-  const { controller = new AbortController(), capacityBytes = 2 ** 30 } = options;
+  const { controller = new AbortController() } = options;
   const fileSystem = disk.mount();
   fileSystem.makeDirSync(DIR);
   const journal = Journal.open(fileSystem, DIR, plan)!;
@@ -77,7 +75,7 @@ async function runExperiment({ plan, disk, execute, ...options }: InvocationOpti
       emit: () => {},
       probe: execute,
       parallelSimulations: 2,
-      findCapacityBytes: () => capacityBytes,
+      findCapacityBytes: () => 2 ** 30,
     });
     const executeRuns: ExecuteSteps = async function* ({ runs }, observer) {
       for (const run of runs) yield execute(run, observer);
@@ -219,12 +217,8 @@ test("simulated runs come last, run concurrently, and can be interrupted", async
   }
 });
 
-test.each([
-  ["load: {clients: 1}", 2],
-  ["load: {rate: 100}", 1],
-  ["load: {clients: 1, cores: 1}", 1],
-])("with %s, %i engines share the machine", async (load, expected) => {
-  const plan = await planYamlLines("engine: [lsm, memory]", "workload: workloada", load);
+test("each engine has the machine to itself", async () => {
+  const plan = await planYamlLines("engine: [lsm, memory]", "workload: workloada");
   let openCount = 0;
   let openCountMax = 0;
   const execute: ExecuteRun = async (run) => {
@@ -234,7 +228,7 @@ test.each([
     return createRow(run);
   };
   await runExperiment({ plan, disk: new MemoryDisk(), execute });
-  expect(openCountMax).toBe(expected);
+  expect(openCountMax).toBe(1);
 });
 
 test("a row that cannot be saved ends the experiment with the error", async () => {
@@ -343,32 +337,3 @@ test.each([
   expect(notes.at(-1)).toContain("highest rate with p99 under 10 ms");
   expect(tried.length).toBeLessThan(14);
 });
-
-test.each([
-  [2 ** 30, [3, 3, 3, 3]],
-  [5 * 2 ** 20, [1, 1, 1, 1, 2, 2, 2, 2]],
-  [0, new Array(12).fill(1)],
-])(
-  "engines with the same workload run together within a capacity of %i bytes",
-  async (capacityBytes, sizes) => {
-    const plan = await planYamlLines(
-      ...["repeat: 2", "engine: [lsm, hashlog, memory]", "cache: 1MiB"],
-      "workload: {name: [workloada, workloadc], records: 1024, value: 1024}",
-    );
-    const groups: PlannedRun[][] = [];
-    let inFlight = 0;
-    const execute: ExecuteRun = async (run) => {
-      if (inFlight++ === 0) groups.push([]);
-      groups.at(-1)!.push(run);
-      await yieldToEventLoop();
-      inFlight--;
-      return createRow(run);
-    };
-    await runExperiment({ plan, disk: new MemoryDisk(), execute, capacityBytes });
-    expect(groups.map(({ length }) => length).sort()).toEqual(sizes);
-    for (const group of groups) {
-      const conditions = group.map(({ repeat, workload }) => `${repeat} ${workload.name}`);
-      expect(new Set(conditions).size).toBe(1);
-    }
-  },
-);

@@ -3,7 +3,7 @@
 //
 //  1. Another process loads the store (run/stores/aged-store.ts).
 //  2. Equally loaded stores differ too, so each trial gets a new one. It continues the last one
-//     instead if that is kept, takes too long to load, or is too large to be overwritten in a trial.
+//     instead if that is kept, takes too long to load, or is too large for a trial to overwrite.
 //  3. The trials of a round run one after the other, in rotating order. They leave out the
 //     workloads that a race has stopped, and end with `kill -9`.
 //  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is

@@ -2,7 +2,6 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../../bench/measure/time/timer.ts";
 import type { PlannedRun, RunWorkload } from "../../../../bench/plan/planned-run.ts";
 import { executeRealTimeTrial } from "../../../../bench/run/execute-run.ts";
