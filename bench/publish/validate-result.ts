@@ -93,7 +93,7 @@ function checkRow(row: Row): string[] {
   };
   const claimedNs = row.rateNs ?? elapsedNs;
   const { dropped, contradicted, slicedOpsPerSec } = row.slices ?? {};
-  // A trial of `choose` has the rate of its slices, without its unpaused stretch.
+  // An earlier release gave a trial of `choose` the rate of its slices, without its stretch.
   const slicedNs = slicedOpsPerSec ? (1e9 * operations) / slicedOpsPerSec : 0;
   // On a shared cluster, a rate includes the time in which the replicas caught up.
   const catchUpNs = 1e6 * sum(row.rounds?.slices ?? [], ({ catchUpMs }) => catchUpMs);

@@ -171,7 +171,7 @@ async function profileTrial(
   }
 }
 
-/** The slices of `start` and `choose` can be too short for a profile. */
+/** The trials of `start` and `choose` can be too short for a profile. */
 function lengthen(run: PlannedRun): PlannedRun {
   const { operations, seconds = SECONDS_MIN } = run.workload;
   if (operations > 0 || seconds >= SECONDS_MIN) return run;
