@@ -160,7 +160,10 @@ const choiceRowSchema = z.object({
   trials: z.int().nonnegative().optional(),
   /** The faster engine that put it out of the race, and the round of that look. */
   beaten: z.object({ by: z.string(), round: z.int().nonnegative() }).optional(),
-  /** The first round on each store that was loaded for it; absent if `storeDeviation` is. */
+  /**
+   * The first round on each of its stores; absent if `storeDeviation` is. A store that has been
+   * overwritten counts as a new one.
+   */
   loadRounds: z.array(z.int().nonnegative()).optional(),
   /** The share of a trace that a trial replayed, 0 to 1. */
   traceShare: z.number().optional(),

@@ -26,6 +26,8 @@ const WRITES_PER_CACHED_RECORD = { wanted: 1, worthwhile: 0.5 };
 const NEW_PROCESS_WRITING_NS_MIN = 3.5e9;
 /** After a sync, the first write to each mapped page is a fault, which slows LMDB by a third. */
 const WRITING_NS_MIN = 5e8;
+/** The rest of a short warm-up is needed to tell whether its rate is steady. */
+const WAITING_FRACTION_MAX = 0.8;
 /** A workload that writes less than this could not overwrite its store in any warm-up. */
 const WRITE_FRACTION_MIN = 0.1;
 
@@ -66,7 +68,8 @@ export class WarmupCheck {
     this.#plan = plan;
     this.#windowsMin = plan.isNewProcess ? NEW_PROCESS_WINDOWS_MIN : WINDOWS_MIN;
     const isCompiling = plan.isNewProcess && !plan.isNative;
-    this.#writingNsMin = isCompiling ? NEW_PROCESS_WRITING_NS_MIN : WRITING_NS_MIN;
+    const wantedNs = isCompiling ? NEW_PROCESS_WRITING_NS_MIN : WRITING_NS_MIN;
+    this.#writingNsMin = Math.min(wantedNs, WAITING_FRACTION_MAX * plan.limitNs);
   }
 
   /** Adds the window that ends with these counts, and returns whether the warm-up may end. */

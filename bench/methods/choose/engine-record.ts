@@ -35,7 +35,7 @@ export interface EngineRecord {
   stopped?: ReadonlySet<string>;
   /** How long a new store takes to load; absent unless this command has loaded one. */
   loadMs?: number;
-  /** The first round on each of its stores. */
+  /** The first round on each of its stores. An overwritten store counts as a new one. */
   loadRounds?: number[];
   /** Present for a leader. It has no sample if a deadline or an interrupt left none. */
   sustained?: { readonly sample?: TrialSample | undefined; readonly isCut: boolean };

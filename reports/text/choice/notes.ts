@@ -181,7 +181,7 @@ function describeSharedStores(choices: readonly Choice[]): string | undefined {
   const stores = formatCountRange(rows.flatMap(({ loadRounds }) => loadRounds?.length ?? []));
   const deviations = choices.flatMap(({ storeDeviation }) => storeDeviation ?? []);
   const percent = formatCountRange(deviations.map((each) => Math.round(100 * each)));
-  const times = stores === "1" ? "once" : `${stores} times`;
+  const times = stores === "1" ? "once" : `or overwritten ${stores} times`;
   return (
     `Each engine was loaded ${times}, so the verdicts allow for ${percent} % of difference ` +
     "between one load and another."

@@ -15,7 +15,9 @@ const READING = { min: 0.2, max: 2, fraction: 1 / 2 / READING_ROUNDS_PLANNED };
 const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
 /** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
-const WRITING_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
+const WRITING_WARMUP = { min: 1, max: 4, fraction: 1 / 40 };
+/** A very short command cannot afford even the minimum. */
+const AFFORDABLE_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
 const FIXED_RATE = { warmupSeconds: 0.5, seconds: 2 };
 
 /** Chooses how long a trial warms up and measures, from the time for one engine and for all. */
@@ -26,7 +28,8 @@ export function chooseShape(
 ): TrialShape {
   const take = ({ min, max, fraction }: typeof READING, from: number) =>
     Math.min(max, Math.max(min, fraction * from));
-  const writingWarmup = isWriting ? take(WRITING_WARMUP, seconds.all) : 0;
+  const warmups = [WRITING_WARMUP, AFFORDABLE_WARMUP].map((each) => take(each, seconds.all));
+  const writingWarmup = isWriting ? Math.min(...warmups) : 0;
   if (ratePerSec !== undefined) {
     const affordable = Math.min(P99_CALLS_MIN / ratePerSec, seconds.own / ROUNDS_MIN);
     const enough = Math.max(FIXED_RATE.seconds, affordable);

@@ -2,8 +2,9 @@
 // processes with the same engine and data differ in speed for as long as they run.
 //
 //  1. Another process loads the store (run/stores/aged-store.ts).
-//  2. Equally loaded stores differ too, so each trial gets a new one. It continues the last one
-//     instead if that is kept, takes too long to load, or is too large for a trial to overwrite.
+//  2. Trials that overwrite records continue one store, because compactions reach their level only
+//     after many writes. Other trials get a new store each, since equally loaded stores differ too,
+//     unless the store is kept or takes too long to load.
 //  3. The trials of a round run one after the other, in rotating order. They leave out the
 //     workloads that a race has stopped, and end with `kill -9`.
 //  4. Under a deadline, each engine gets an equal share of the loading time that remains, and is
@@ -82,8 +83,8 @@ export class SideBySide {
   readonly #execute: Executor;
   readonly #trace: OperationTrace | undefined;
   readonly #stores: ReadonlyMap<EngineRecord, AgedStore>;
-  /** The engines that keep writing to one store. */
-  readonly #continuing = new Set<EngineRecord>();
+  /** How many times each store has been overwritten since it last counted as a new one. */
+  readonly #overwrites = new Map<EngineRecord, number>();
   #rounds = 0;
   /** The measured time of each workload in the next round. */
   #seconds: number;
@@ -296,8 +297,15 @@ export class SideBySide {
     return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
   }
 
+  /** Nothing is left then of what made one load of the store differ from another. */
+  #renewIfOverwritten(record: EngineRecord): void {
+    if ((this.#overwrites.get(record) ?? 0) < 1) return;
+    this.#overwrites.set(record, 0);
+    record.loadRounds!.push(this.#rounds);
+  }
+
   #getsNewStore(record: EngineRecord): boolean {
-    return this.#reloads && !this.#continuing.has(record);
+    return this.#reloads && !this.#overwrites.has(record);
   }
 
   #listRacing(records: readonly EngineRecord[]): EngineRecord[] {
@@ -339,6 +347,7 @@ export class SideBySide {
           const shape = { ...this.#options.shape, seconds: this.#seconds };
           const trial = await this.#createTrial(record, label, shape);
           const prepare = async (observer: RunObserver): Promise<void> => {
+            this.#renewIfOverwritten(record);
             if (!this.#getsNewStore(record) || this.#rounds === 1) return;
             const startNs = session.clock.now();
             await store.load({ ...observer, progress: SILENT_PROGRESS });
@@ -406,9 +415,11 @@ export class SideBySide {
         return { ...stripPlanFields(row), engine: name, ...(named && { store: named }) };
       },
       onRows: async (rows, observer) => {
-        if (!isLoad && isPartlyOverwritten(rows)) this.#continuing.add(record);
         const trace = this.#recordPasses(record, runs[0]!, rows[0]!);
         const reopenMs = await this.#measureReopen(record, observer);
+        const overwrites = isLoad ? 0 : countOverwrites(rows);
+        if (overwrites > 0)
+          this.#overwrites.set(record, overwrites + (this.#overwrites.get(record) ?? 0));
         const reopened = reopenMs !== undefined && { reopenMs };
         const entries = rows.map((row) => [row.benchmark, { ...row, ...reopened }] as const);
         trial.sample = { rows: new Map(entries), ...(trace && { trace }) };
@@ -424,7 +435,7 @@ export class SideBySide {
 
   async #measureReopen(record: EngineRecord, observer: RunObserver): Promise<number | undefined> {
     if (record.engine.server || this.#rounds === 0) return undefined;
-    const isNew = record.loadRounds!.at(-1) === this.#rounds;
+    const isNew = record.loadRounds!.at(-1) === this.#rounds && !this.#overwrites.has(record);
     const isTimed = record.starts.length === 0 || this.#options.timesEveryReopen === true;
     const reopening = !isNew ? "by-trial" : isTimed ? "extra" : "skip";
     return this.getStore(record).measureReopen(reopening, observer);
@@ -449,24 +460,20 @@ export class SideBySide {
 }
 
 /**
- * Returns whether a trial has begun to overwrite its store, but has not got through it. Compactions
- * have not reached their level then, and a new store for each trial would keep them from it.
+ * Returns how many times a trial has overwritten its store, with its warm-up. Returns 0 if it has
+ * written little, or has mainly inserted, so that its store would outgrow the stated data.
  */
-function isPartlyOverwritten(rows: readonly Row[]): boolean {
+function countOverwrites(rows: readonly Row[]): number {
   const total = (count: (row: Row) => number) => {
     return sum(
       rows,
       (row) => count(row) * (1 + (1e6 * (row.timedWarmup?.ms ?? 0)) / row.elapsedNs),
     );
   };
+  const operations = total((row) => row.operations);
   const inserts = total((row) => countRowOperations(row, ["INSERT"]));
-  const overwrites = total(countWrites) - inserts;
-  const isWriting = isWritingMuch(
-    overwrites,
-    total((row) => row.operations),
-  );
-  // A store that mainly gets new records would outgrow the stated data.
-  return isWriting && overwrites > inserts && overwrites < rows[0]!.records;
+  const updates = total(countWrites) - inserts;
+  return isWritingMuch(updates, operations) && updates > inserts ? updates / rows[0]!.records : 0;
 }
 
 export function isLocal({ server }: ComparedEngine): boolean {

@@ -72,6 +72,11 @@ test("a native engine needs no time for the compiler", () => {
   expect(countWindows(repeat(5000, 60), 0.5, true, { isNative: true }).windows).toBe(10);
 });
 
+test("a short warm-up does not wait for the compiler until its very end", () => {
+  const { wasSteady } = countWindows(repeat(5000, 15), 0.5, true, { limitNs: 1.5e9 });
+  expect(wasSteady).toBe(true);
+});
+
 test("a new process that writes is not warm before 3.5 s", () => {
   expect(countWindows(repeat(5000, 60), 0.5, true).windows).toBe(35);
   expect(countWindows(repeat(5000, 30), 0.5, true).wasSteady).toBe(false);

@@ -111,18 +111,20 @@ test.each([
   expect({ loadRounds, reopened }).toEqual(expected);
 });
 
+// A trial makes 500 operations. A store that has been overwritten counts as a new one.
 test.each([
-  { name: "workloada", records: 100, loadRounds: [1, 2, 3] },
-  { name: "workloada", records: 1000, loadRounds: [1] },
-  { name: "workloadd", records: 1000, loadRounds: [1, 2, 3] },
-])("trials continue a store that one of them cannot overwrite: %j", async (given) => {
-  const { loadRounds, ...workload } = given;
+  { name: "workloada", records: 100, loads: 1, loadRounds: [1, 2, 3] },
+  { name: "workloada", records: 400, loads: 1, loadRounds: [1, 3] },
+  { name: "workloadd", records: 400, loads: 3, loadRounds: [1, 2, 3] },
+])("only trials that overwrite their store continue it: %j", async (given) => {
+  const { name, records, ...expected } = given;
   const timed = createTimedExecutor({ loadMs: () => 100, overheadMs: () => 100 });
-  const workloads = [{ ...workload, valueBytes: 100, properties: {} }];
+  const workloads = [{ name, records, valueBytes: 100, properties: {} }];
   await using run = createComparison(timed, { workloads });
   await run.load();
   await run.runRounds(stopAfter(3));
-  expect(run.records[0]!.loadRounds).toEqual(loadRounds);
+  const loads = timed.trials.filter(({ loadsEachRun }) => loadsEachRun).length / run.records.length;
+  expect({ loads, loadRounds: run.records[0]!.loadRounds }).toEqual(expected);
 });
 
 test("spare time makes trials longer, and only then more", async () => {
