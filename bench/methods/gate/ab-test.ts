@@ -10,9 +10,9 @@
 //     other benchmarks.
 //  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
 //     slower before the filter was applied, and has not regressed, run a round without the filter.
-//  4. Start again with versions that alternate run by run, as soon as the check of any run has
-//     contradicted its time slices. Do so too if nothing has regressed in the slices, but head was
-//     worse in its stretches without a pause.
+//  4. Start again with versions that alternate run by run, as soon as several runs have
+//     contradicted their time slices. Do so too if nothing has regressed in the slices, but head
+//     was worse in its stretches without a pause.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
@@ -74,7 +74,7 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
 async function runWithFallback(options: AbTestOptions): Promise<GateEvaluation | undefined> {
   const { fallback, rules } = options;
   if (fallback === undefined) return new AbTest(options).run();
-  // A contradicted pair ends the test like an interrupt, before any analysis has seen it.
+  // A contradiction ends the test like an interrupt.
   const measure: MeasurePair = async (...step) => {
     if (findContradiction(fallback.rows)) return undefined;
     const pair = await options.measure(...step);
@@ -95,11 +95,21 @@ async function runWithFallback(options: AbTestOptions): Promise<GateEvaluation |
   return again && { ...again, notes: [`measured again run by run: ${reason}`, ...again.notes] };
 }
 
-/** Describes the first run whose own check has contradicted its slices. */
+/**
+ * Noise contradicts the slices of a few runs in a hundred, and a gate may have hundreds. A limiter
+ * or a timer does so in most runs of a benchmark.
+ */
+const CONTRADICTIONS_MIN = { count: 3, fraction: 1 / 3 };
+
+/** Describes a benchmark whose runs have repeatedly contradicted their slices. */
 function findContradiction(rows: PairedRows): string | undefined {
   for (const [side, own] of Object.entries(rows)) {
-    const row = own.find(({ slices }) => slices?.contradicted);
-    if (row) return `time slices changed the rate of ${side} in ${row.engine} ${row.benchmark}`;
+    const benchmarks = Map.groupBy<string, Row>(own, (row) => `${row.engine} ${row.benchmark}`);
+    for (const [name, runs] of benchmarks) {
+      const { length } = runs.filter(({ slices }) => slices?.contradicted);
+      if (length >= Math.max(CONTRADICTIONS_MIN.count, CONTRADICTIONS_MIN.fraction * runs.length))
+        return `time slices changed the rate of ${side} in ${name}`;
+    }
   }
   return undefined;
 }

@@ -21,8 +21,8 @@ export function isFavoured(
 /** Returns the rate in slices over the rate without a pause, by round. */
 function readGains(rows: readonly Row[]): Samples {
   const gains = rows.flatMap(({ run, slices }) => {
-    const { slicedOpsPerSec: sliced, unpausedOpsPerSec: unpaused, contradicted } = slices ?? {};
-    return sliced && unpaused && !contradicted ? { run, gain: sliced / unpaused } : [];
+    const { slicedOpsPerSec: sliced, unpausedOpsPerSec: unpaused } = slices ?? {};
+    return sliced && unpaused ? { run, gain: sliced / unpaused } : [];
   });
   const rounds = [...Map.groupBy(gains, ({ run }) => run)];
   return new Map(rounds.map(([run, own]) => [run, geometricMean(own.map(({ gain }) => gain))]));

@@ -48,14 +48,14 @@ async function runGate(base: Version, head: Version, metrics = "opsPerSec") {
   return { exit, err, evaluation: JSON.parse(out), headRuns: log.trim().split("\n") };
 }
 
-test("a contradicted run ends the slices at once, and its rate counts for nothing", async () => {
+test("three contradicted runs end the slices, and their rates count for nothing", async () => {
   const contradicted = { opsPerSec: 3000, slices: { ...SLICES, contradicted: true as const } };
   const { exit, err, evaluation, headRuns } = await runGate(
     { sliced: contradicted, whole: {} },
     STEADY,
   );
   expect([exit, evaluation.verdict], err).toEqual([0, "unchanged"]);
-  expect(headRuns.lastIndexOf("sliced")).toBe(0);
+  expect(headRuns.lastIndexOf("sliced")).toBe(2);
   expect(err).toContain("now alternate run by run: time slices changed the rate of base in");
 });
 
