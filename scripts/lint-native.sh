@@ -11,11 +11,14 @@ export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$temp/target}"
 
 check_c() { cc -std=gnu23 -fsyntax-only -Wall -Wextra -Werror "$@"; }
 
-# The rivals depend on the crate that has LMDB's header.
+# The rivals depend on the crates that have the headers of LMDB and RocksDB.
 metadata=$(cargo metadata --locked --format-version=1 --manifest-path bench/rivals/rust/Cargo.toml)
 lmdb=$(echo "$metadata" | grep -o '/[^"]*/lmdb-master-sys-[^"/]*/Cargo.toml')
+rocksdb=$(echo "$metadata" | grep -o '/[^"]*/librocksdb-sys-[^"/]*/Cargo.toml')
 check_c -I$sources -isystem "${lmdb%/*}/lmdb/libraries/liblmdb" \
-  $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c $sources/clients/*.c
+  $sources/lmdb/*.c $sources/rocksdb/*.c $sources/starters/c/*.c $sources/clients/*.c \
+  $plain/c/lmdb.c
+check_c -isystem "${rocksdb%/*}/rocksdb/include" $plain/c/rocksdb.c
 
 # Cargo fetches the crate that has SQLite, in the version of the recipe.
 version=$(sed -n '/name: "libsqlite3-sys"/{n;s/.*"\(.*\)".*/\1/p;}' bench/drivers/recipes.ts)
@@ -24,7 +27,7 @@ echo "libsqlite3-sys = \"=$version\"" >>"$temp/sqlite/Cargo.toml"
 metadata=$(cargo metadata -q --format-version=1 --manifest-path "$temp/sqlite/Cargo.toml")
 sqlite=$(echo "$metadata" | grep -o '/[^"]*/libsqlite3-sys-[^"/]*/Cargo.toml')
 check_c -isystem "${sqlite%/*}/sqlite3" \
-  $(ls $sources/sqlite/*.c | grep -v amalgamation) $plain/c/*.c
+  $(ls $sources/sqlite/*.c | grep -v amalgamation) $plain/c/main.c $plain/c/sqlite.c
 
 # Without its default features, the package of the rivals does not compile RocksDB.
 for dir in $sources/rust $sources/starters/rust $plain/rust bench/rivals/rust; do

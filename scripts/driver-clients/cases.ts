@@ -1,7 +1,7 @@
 // The workloads on which ringbench is compared with plain programs.
 
-const PLAIN_ENGINES = ["pebble", "badger", "bbolt", "fjall", "redb", "sqlite-native"] as const;
-export const ENGINES = [...PLAIN_ENGINES, "lmdb-native"] as const;
+export const C_ENGINES = ["sqlite-native", "lmdb-native", "rocksdb-native"] as const;
+export const ENGINES = ["pebble", "badger", "bbolt", "fjall", "redb", ...C_ENGINES] as const;
 export type EngineName = (typeof ENGINES)[number];
 
 /** A uniform `mix` on one engine. Its shares are percentages. */
@@ -36,27 +36,31 @@ const STORE = { records: 100_825, valueBytes: 400, durability: "group" } as cons
 /** A quarter of them fit in the smallest cache, which is the 16 MiB that fjall has for blocks. */
 const CACHED_RECORDS = 25_206;
 /** The commits of 16 clients in about a second. */
-const WARMUP_COMMITS: Partial<Record<EngineName, number>> = {
+const WARMUP_COMMITS: Record<EngineName, number> = {
   pebble: 16_000,
   badger: 3200,
   bbolt: 1600,
   fjall: 4800,
   redb: 1600,
   "sqlite-native": 1600,
+  "lmdb-native": 1600,
+  "rocksdb-native": 16_000,
 };
 /** The keys that 4 clients write in batches of 100 in about half a second. */
-const WARMUP_BATCHED_KEYS: Partial<Record<EngineName, number>> = {
+const WARMUP_BATCHED_KEYS: Record<EngineName, number> = {
   pebble: 40_000,
   badger: 40_000,
   bbolt: 8000,
   fjall: 40_000,
   redb: 8000,
   "sqlite-native": 8000,
+  "lmdb-native": 8000,
+  "rocksdb-native": 40_000,
 };
 
 function createSyncedWorkload(engine: EngineName, read: number): ClientsWorkload {
   const shares = { read, update: 100 - read, scan: 0 };
-  const warmupOperations = (100 * WARMUP_COMMITS[engine]!) / shares.update;
+  const warmupOperations = (100 * WARMUP_COMMITS[engine]) / shares.update;
   return { ...STORE, engine, clients: 16, shares, warmupOperations };
 }
 
@@ -66,29 +70,29 @@ export const CASES = {
       opsPerSec: "16 clients, 80 % reads, `group`",
       readP99Ns: "read p99 of 16 clients, 80 % reads",
     },
-    engines: PLAIN_ENGINES,
+    engines: ENGINES,
     createWorkload: (engine) => createSyncedWorkload(engine, 80),
   },
   writes: {
     titles: { opsPerSec: "16 clients, only writes, `group`" },
-    engines: PLAIN_ENGINES,
+    engines: ENGINES,
     createWorkload: (engine) => createSyncedWorkload(engine, 0),
   },
   batches: {
     titles: { opsPerSec: "4 clients, batches of 100 random keys, `group`" },
-    engines: PLAIN_ENGINES,
+    engines: ENGINES,
     createWorkload: (engine) => ({
       ...STORE,
       engine,
       clients: 4,
       shares: { read: 0, update: 100, scan: 0 },
       batch: 100,
-      warmupOperations: WARMUP_BATCHED_KEYS[engine]!,
+      warmupOperations: WARMUP_BATCHED_KEYS[engine],
     }),
   },
   reads: {
     titles: { opsPerSec: "2 clients, only cached reads" },
-    engines: PLAIN_ENGINES,
+    engines: ENGINES,
     createWorkload: (engine) => ({
       ...STORE,
       engine,

@@ -1,11 +1,10 @@
 // The keys and values, which README.md describes.
 
+#include "store.h"
 #include <stdint.h>
 #include <string.h>
 
 enum {
-  KEY_BYTES = 16,
-  VALUE_BYTES = 400,
   VALUE_COUNT = 16384,
   PIECE_BYTES = 100,
   POOL_BYTES = ((4 << 20) + PIECE_BYTES - 1) / PIECE_BYTES * PIECE_BYTES,
@@ -19,10 +18,10 @@ static uint32_t draw(uint64_t *state, uint32_t limit) {
 }
 
 // Permutes the record's number with a Feistel network on two halves of 20 bits.
-static void write_key(uint8_t *key, uint64_t record) {
+static void write_key(uint8_t *key, uint64_t index) {
   const uint32_t half_bits = 20, half_mask = (1 << 20) - 1;
   const uint32_t round_keys[] = {0x9e3779b9, 0x7f4a7c15, 0x85ebca6b, 0x2c1b3c6d};
-  uint32_t left = (uint32_t)(record >> half_bits), right = record & half_mask;
+  uint32_t left = (uint32_t)(index >> half_bits), right = index & half_mask;
   for (int round = 0; round < 4; round++) {
     uint32_t mixed = (right ^ round_keys[round]) * 0x2c1b3c6d;
     mixed = (mixed ^ mixed >> 15) * 0x297a2d39;
