@@ -132,7 +132,8 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       expect(exit).toBe(0);
       const after = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8");
       expect(after.startsWith(before)).toBe(true);
-      expect(after.trimEnd().split("\n")).toHaveLength(1 + 6);
+      // The journal also gets the plan again if its runs now have another order.
+      expect(after.match(/^\{"index":/gm)).toHaveLength(6);
     },
   ],
   ycsb: [

@@ -143,7 +143,7 @@ describe("Ctrl-C", () => {
     const file = path.join(dir, "long.yaml");
     fs.writeFileSync(
       file,
-      "{engine: memory, workload: {name: workloadc, records: 10, time: 1000s}}",
+      "{engine: memory, workload: {name: workloadc, records: 10, time: 1000s, warmup: 0}}",
     );
     const switches = ["--allow-code", "--with-code", "--histories"];
     let sent = false;

@@ -210,8 +210,8 @@ describe("a trial of a trace", () => {
       .slice(0, 2)
       .map(({ workload }) => workload);
     expect(planned).toMatchObject([
-      { operations: 100, passOperations: 100 },
       { operations: 500, passOperations: 500 },
+      { operations: 100, passOperations: 100 },
     ]);
     expect(planned.map(({ seconds }) => seconds)).toEqual([undefined, undefined]);
     expect(choice.rows.map(({ traceShare }) => traceShare)).toEqual([1, 0.2]);
