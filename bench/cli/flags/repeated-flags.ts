@@ -55,8 +55,8 @@ export class RepeatedFlags {
 }
 
 /**
- * Merges the repeated flags in the arguments for another process, which may be an older ringbench
- * that keeps only the last value. Returns `args` itself if nothing is repeated.
+ * Merges the repeated flags in the arguments for another process, so that the gate finds each flag
+ * once. Returns `args` itself if nothing is repeated.
  *
  * @param command an unused instance of the command that will receive the arguments
  */

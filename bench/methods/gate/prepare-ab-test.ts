@@ -1,6 +1,5 @@
 // Checks out and builds the two versions of an A/B test, and creates their measuring function.
 
-import fs from "node:fs";
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
@@ -127,23 +126,15 @@ function createRunOptions(
   const { args, baseArgs, env, signal } = options;
   const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
   const hasOwnProgram = programs.every((program) => program !== undefined);
-  // A release without cost profiles has no --costs, so the other version follows it.
-  const isFormer = hasOwnProgram && programs.some((program) => !knowsCosts(program));
-  const costs = isFormer && { RINGBENCH_COSTS: "none" };
   const create = (side: Side) => {
     const { dir } = versions[side];
     const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
-    return { dir, program, args, env: { ...env[side], ...costs }, signal, side };
+    return { dir, program, args, env: env[side], signal, side };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
   const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
   return { base, head: create("head") };
-}
-
-/** @param program the path of ringbench's entry point in bench/cli */
-function knowsCosts(program: string): boolean {
-  return fs.existsSync(path.join(program, "../../costs"));
 }
 
 /** Above this duration, the estimate comes with advice. */

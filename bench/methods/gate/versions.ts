@@ -316,10 +316,22 @@ function findProgram({ program }: Pick<MeasuredRunOptions, "program">): string {
   return program ?? path.join(import.meta.dirname, "../../cli", MAIN);
 }
 
-/** Whether a version's ringbench can alternate with another in slices (system/gate-link.ts). */
-export function canInterleave(options: Pick<MeasuredRunOptions, "program">): boolean {
-  const program = findProgram(options);
-  return fs.existsSync(path.join(program, `../../system/gate-link${path.extname(program)}`));
+/**
+ * @param dirs the folder of each version, by the name of its side
+ * @throws GateError GATE_VERSION if each has its own ringbench, and one cannot alternate in slices
+ */
+export function refuseFormerReleases(dirs: Readonly<Record<string, string>>): void {
+  const programs = Object.values(dirs).map(findRingbenchEntry);
+  if (!programs.every((program) => program !== undefined)) return;
+  const hasSlices = (program: string) =>
+    fs.existsSync(path.join(program, `../../system/gate-link${path.extname(program)}`));
+  const side = Object.keys(dirs).find((_, i) => !hasSlices(programs[i]!));
+  if (side === undefined) return;
+  throw new GateError(
+    "GATE_VERSION",
+    `${side} has a release of ringbench before a7e8d31, which measured differently; merge the ` +
+      `upgrade of ringbench on its own first, or name a later version with --${side}`,
+  );
 }
 
 /** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */

@@ -51,7 +51,7 @@ export function suitsSlices(row: Row): boolean {
 }
 
 /** While a version waits for a device, a server or a schedule, the other one gains from it. */
-export function isBoundByProcessor(row: Row): boolean {
+function isBoundByProcessor(row: Row): boolean {
   const { target = "engine", cluster, loop, durability, cores } = row;
   const isBuffered = durability === "memory" || durability === "os";
   const isEngine = target === "engine" && cluster === undefined;

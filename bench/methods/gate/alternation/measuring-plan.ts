@@ -1,10 +1,10 @@
 // Decides how `gate ab` measures two versions of a command of ringbench. A first pair of runs
 // checks the engines, and shows how long the runs take and which metrics are gated. The versions
-// then alternate as finely as both allow:
+// then alternate as finely as the benchmarks allow:
 //
 //  1. in slices of some milliseconds (interleaving.ts);
-//  2. on one core (shared-core.ts), if the user asks for that or a version is too old for slices,
-//     unless that would distort a gated metric;
+//  2. on one core (shared-core.ts), if the user asks for that, unless that would distort a gated
+//     metric;
 //  3. run by run.
 //
 // A paused engine may be faster or slower than a running one, so absolute limits are never checked
@@ -21,19 +21,13 @@ import {
   type GateEvaluationOptions,
   needsUninterruptedRuns,
 } from "../verdict/evaluation.ts";
-import { canInterleave, type MeasuredRunOptions, measureRun, runVersion } from "../versions.ts";
-import {
-  type InterleavedPair,
-  isBoundByProcessor,
-  runInterleaved,
-  suitsSlices,
-} from "./interleaving.ts";
+import { type MeasuredRunOptions, measureRun, runVersion } from "../versions.ts";
+import { type InterleavedPair, runInterleaved, suitsSlices } from "./interleaving.ts";
 import { hasOwnLength, scaleOperations } from "./run-length.ts";
 import {
   addTimeLimit,
   createConcurrentMeasurer,
   explainDistortion,
-  findSharedCore,
   requireSharedCore,
 } from "./shared-core.ts";
 
@@ -65,9 +59,8 @@ export async function planMeasuring(
   options: PlanOptions,
 ): Promise<MeasuringPlan> {
   const core = options.together && requireSharedCore();
-  const hasSlices = canInterleave(given.base) && canInterleave(given.head);
   const paired: PairedRows = { base: [], head: [] };
-  const runPair = recordRows(hasSlices ? runInterleaved : runSequentially, paired);
+  const runPair = createRecordingRunner(paired);
   // Without runs of base, all metrics of head count as new.
   const omitBase = (pair: Pair | undefined) =>
     pair && options.isBaseEmpty
@@ -87,12 +80,10 @@ export async function planMeasuring(
   const { metrics } = evaluateRunSets(first.base, first.head, options.evaluation);
   const distortion = explainSharingObstacle(rows, metrics, first.head);
   const { args } = given.head;
-  const suitsCore = !hasSlices && !hasOwnLength(args) && rows.every(isBoundByProcessor);
-  const sharedCore = core ?? (suitsCore ? findSharedCore() : undefined);
-  if (sharedCore !== undefined && distortion === undefined) {
+  if (core !== undefined && distortion === undefined) {
     const seconds = Math.ceil(Math.max(1, ...rows.map(({ elapsedNs }) => elapsedNs / 1e9)));
     const sides = changeArgs(given, (own) => addTimeLimit(own, seconds));
-    const measureBoth = createConcurrentMeasurer(sides, sharedCore);
+    const measureBoth = createConcurrentMeasurer(sides, core);
     const measure = keepDriverShares(first, async (...step) =>
       omitBase(await measureBoth(...step)),
     );
@@ -106,8 +97,7 @@ export async function planMeasuring(
   const measure = operations ? measureNext : beginWith(first, measureNext);
   const details = [
     operations === undefined ? "" : `, with --operations ${formatCount(operations)}`,
-    hasSlices ? "" : ", since one has an older ringbench",
-    sharedCore === undefined ? "" : `; they do not share a core, because ${distortion}`,
+    core === undefined ? "" : `; they do not share a core, because ${distortion}`,
   ].join("");
   const wholeRuns = {
     sides,
@@ -137,9 +127,9 @@ function describeSlices(rows: readonly Row[], details: string, hasLimits: boolea
   ].join("");
 }
 
-function recordRows(runPair: typeof runInterleaved, paired: PairedRows): typeof runInterleaved {
+function createRecordingRunner(paired: PairedRows): typeof runInterleaved {
   return async (sides, order) => {
-    const pair = await runPair(sides, order);
+    const pair = await runInterleaved(sides, order);
     const run = paired.head.length + 1;
     for (const side of order)
       paired[side].push(...(pair?.[side].rows ?? []).map((row) => ({ ...row, run })));

@@ -37,7 +37,7 @@ export interface DefaultStores {
 }
 
 export interface StoreSize {
-  /** The flags to add for both versions. Every release has them. */
+  /** The flags to add for both versions. */
   readonly args: readonly string[];
   readonly note: string;
 }
@@ -57,8 +57,7 @@ export function chooseStoreSize(
     cacheBytes /= 2;
   const records = RECORDS_STEP * Math.max(1, Math.ceil(countNeeded() / RECORDS_STEP));
   if (!(records < stores.records)) return undefined;
-  // Earlier releases know `--cache` only by this name.
-  const cache = cacheBytes < stores.cacheBytes ? ["--cache-bytes", `${cacheBytes}`] : [];
+  const cache = cacheBytes < stores.cacheBytes ? ["--cache", `${cacheBytes}`] : [];
   const reason = `which is at least twice the ${formatBytes(cacheBytes)} cache`;
   const shrunk = cache.length > 0 ? ` (down from ${formatBytes(stores.cacheBytes)})` : "";
   return {
@@ -73,7 +72,7 @@ export function hasFlag(args: readonly string[], ...names: readonly string[]): b
 
 /** An experiment has the length that its file gives it. */
 export function hasOwnLength(args: readonly string[]): boolean {
-  return args[0] !== "engines" || hasFlag(args, "operations", "time", "max-time", "trace", "speed");
+  return args[0] !== "engines" || hasFlag(args, "operations", "time", "trace", "speed");
 }
 
 /** Returns the value for `--operations`; undefined if the runs are about long enough. */

@@ -1,6 +1,5 @@
 // Measures two versions at the same time on one core. The kernel switches between them every few
-// milliseconds, so that other load on the machine slows both alike. That needs no cooperation, so
-// it also works with earlier releases.
+// milliseconds, so that other load on the machine slows both alike.
 //
 // On a shared machine the rate of single runs varied by a factor of three within minutes, but the
 // ratio of two concurrent ones by only 4 %.
@@ -16,7 +15,7 @@ import { type MeasuredRunOptions, measureRun } from "../versions.ts";
 import { hasFlag, hasOwnLength } from "./run-length.ts";
 
 /** Returns the last core that this process may use; undefined if processes cannot be pinned. */
-export function findSharedCore(): number | undefined {
+function findSharedCore(): number | undefined {
   if (spawnSync("taskset", ["--version"]).error !== undefined) return undefined;
   try {
     const status = fs.readFileSync("/proc/self/status", "utf8");
@@ -41,8 +40,7 @@ export function createConcurrentMeasurer(
   core: number,
 ): MeasurePair {
   return async () => {
-    // An earlier release cannot omit its checks, and both must reach their benchmarks together.
-    const measure = (side: Side) => measureRun({ ...sides[side], core, isChecked: false });
+    const measure = (side: Side) => measureRun({ ...sides[side], core });
     const runs = [measure("base"), measure("head")];
     const finished = new AbortController();
     const occupy = () => occupyCore(core, finished.signal);
@@ -65,13 +63,12 @@ async function occupyCore(core: number, signal: AbortSignal): Promise<void> {
 
 /**
  * Makes the runs of `engines` end by time, unless the user set their length. The slower version
- * would otherwise finish alone on the core, and look faster than it is. The flags have the names of
- * earlier releases, because base may be such a release.
+ * would otherwise finish alone on the core, and look faster than it is.
  */
 export function addTimeLimit(args: readonly string[], seconds = 1): readonly string[] {
   if (hasOwnLength(args)) return args;
   const warmup = hasFlag(args, "warmup") ? [] : ["--warmup", "1000"];
-  return [...args, "--operations", "100000000", ...warmup, "--max-time", String(seconds)];
+  return [...args, "--operations", "100000000", ...warmup, "--time", `${seconds}s`];
 }
 
 /** Linux's default slice on two cores (`sysctl_sched_base_slice` in kernel/sched/fair.c). */

@@ -7,7 +7,7 @@ import path from "node:path";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { GateError } from "../gate-error.ts";
 import type { Side } from "../round.ts";
-import { measureRun } from "../versions.ts";
+import { measureRun, refuseFormerReleases } from "../versions.ts";
 import { getBaseArgs } from "./new-engines.ts";
 import { checkOwnEngine, provideDriverFolders, redirectDriverFolders } from "./pair-drivers.ts";
 import { replaceTokens, splitPlainText } from "./path-search.ts";
@@ -42,6 +42,8 @@ export async function prepareModules(
   // otherwise pick up base's files.
   await pair.build("head");
   await pair.checkouts.base.create(signal);
+  // A clone of ringbench is refused before its build, but a package is installed only by the build.
+  refuseFormerReleases(pair.paths.dirs);
   pair.noteIfIdentical();
   const listOverwritten = watchFiles(listModules(pair, "head", given).map(({ file }) => file));
   const args = redirectArgs(pair, given);
@@ -52,6 +54,7 @@ export async function prepareModules(
     signal,
     buildBase: () => pair.build("base"),
   });
+  refuseFormerReleases(pair.paths.dirs);
   // The build may have created further counterparts.
   const redirect = (side: Side, list: readonly string[]) =>
     redirectExperiment(pair, side, redirectArgs(pair, list), tempDir);

@@ -5,7 +5,6 @@ import path from "node:path";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import type { Explanation, Profile } from "../../../../reports/model/explanation.ts";
 import type { Result } from "../../../../reports/model/result.ts";
-import { GateError } from "../gate-error.ts";
 import type { Side } from "../round.ts";
 import { type MeasuredRunOptions, runVersion } from "../versions.ts";
 import type { Sample, SampleSet } from "./suspects.ts";
@@ -77,17 +76,11 @@ export class ProfileSampler {
     }
   }
 
-  async #run(side: Side): Promise<Result | undefined> {
+  #run(side: Side): Promise<Result | undefined> {
     const { versions, hasInlining, signal } = this.#options;
     const flags = ["--explain", ...(hasInlining ? [] : ["--explain-inlining", "off"])];
     const version = versions[side];
-    try {
-      return await runVersion({ ...version, args: [...version.args, ...flags], signal, side });
-    } catch (error) {
-      const isUnknown = error instanceof GateError && UNKNOWN_FLAG.test(error.message);
-      if (!isUnknown) throw error;
-      throw new GateError("GATE_RUN", `the ringbench of ${side} has no --explain`, side);
-    }
+    return runVersion({ ...version, args: [...version.args, ...flags], signal, side });
   }
 
   /**
@@ -107,8 +100,6 @@ export class ProfileSampler {
     return { ...profile, functions };
   }
 }
-
-const UNKNOWN_FLAG = /exited with code 64 .*unknown (?:option|flag)\W+--explain/is;
 
 function selectExplanations(result: Result, subjects: SamplerOptions["subjects"]): Explanation[] {
   const { explanations = [], rows } = result;

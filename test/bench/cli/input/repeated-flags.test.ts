@@ -156,7 +156,7 @@ test("a result and a saved command record only the values that were used", async
 });
 
 describe("the command that the performance regression gate measures", () => {
-  test("has each flag once, because older releases keep only the last value", async () => {
+  test("has each flag once", async () => {
     const notes: string[] = [];
     const given =
       "engines --engines lsm --records 1 --cold --engines=./mine.ts --records 2 --new x";

@@ -169,6 +169,11 @@ test("a failed run reports its exit code and error", async () => {
 const FAKE_VERSION_SOURCE = `
 import fs from "node:fs";
 import path from "node:path";
+if (process.connected) {
+  process.send({ stage: 1, isUntimed: false });
+  await new Promise((resolve) => process.once("message", resolve));
+  process.disconnect();
+}
 const side = path.basename(process.cwd());
 const linux = fs.existsSync("/proc/self/status");
 const status = linux ? fs.readFileSync("/proc/self/status", "utf8") : "";
@@ -189,13 +194,15 @@ describe("a pair of versions with fixed results", () => {
     for (const side of ["base", "head"]) {
       fs.mkdirSync(path.join(pair, side, "bench/cli"), { recursive: true });
       fs.writeFileSync(path.join(pair, side, "bench/cli/main.ts"), FAKE_VERSION_SOURCE);
+      fs.mkdirSync(path.join(pair, side, "bench/system"));
+      fs.writeFileSync(path.join(pair, side, "bench/system/gate-link.ts"), "");
     }
     const tiny = ["--records", "50", "--operations", "100", "--warmup", "0", "--json"];
     const { out } = await cli(...benchmarkArgs, ...tiny);
     fs.writeFileSync(path.join(pair, "result.json"), out);
   });
 
-  async function compare(headRate: number, flags: string[] = [], length = ["--operations", "100"]) {
+  async function compare(headRate: number, flags: string[] = []) {
     fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
@@ -208,7 +215,15 @@ describe("a pair of versions with fixed results", () => {
       "--no-explain",
       ...flags,
     ];
-    const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs, ...length];
+    const args = [
+      ...versions,
+      ...rates,
+      ...gateFlags,
+      "--",
+      ...benchmarkArgs,
+      "--operations",
+      "100",
+    ];
     const { exit, out, err } = await cli("gate", "ab", ...args);
     const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
     const runs = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
@@ -234,13 +249,19 @@ describe("a pair of versions with fixed results", () => {
     expect(err).not.toContain("second round");
   });
 
+  test("are refused before base is built if its ringbench has no time slices", async () => {
+    const old = path.join(pair, "old");
+    fs.cpSync(path.join(pair, "base/bench/cli"), path.join(old, "bench/cli"), { recursive: true });
+    const versions = ["--base", old, "--head", path.join(pair, "head"), "--build", "touch built"];
+    const { exit, err } = await cli("gate", "ab", ...versions, "--", ...benchmarkArgs);
+    expect(err).toMatch(/base has a release of ringbench before a7e8d31.*merge the upgrade/);
+    expect([exit, fs.readdirSync(old)]).toEqual([64, ["bench"]]);
+  });
+
   const hasTaskset = hasProgram(process.env, ["taskset"]);
   const canPin = hasTaskset && hasProc();
-  test.skipIf(!canPin).each([
-    ["with --together", ["--together"], undefined],
-    ["if they are too old for slices", [], []],
-  ])("share one core %s (needs taskset, needs /proc)", async (_, flags, length) => {
-    const { exit, err, runs, evaluation } = await compare(50_000, flags, length);
+  test.skipIf(!canPin)("share one core with --together (needs taskset, needs /proc)", async () => {
+    const { exit, err, runs, evaluation } = await compare(50_000, ["--together"]);
     expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
     expect(new Set(runs.map(({ side }) => side)).size).toBe(2);
     // The first pair has the machine to itself.

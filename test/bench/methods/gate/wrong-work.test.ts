@@ -68,6 +68,8 @@ test.each([
 
 test("gate ab takes exit code 1 for wrong work, and names its base once", async () => {
   const versions = ["sound", "wrong"].map((name, code) => {
+    fs.mkdirSync(inDir(`${name}/bench/system`), { recursive: true });
+    fs.writeFileSync(inDir(`${name}/bench/system/gate-link.ts`), "");
     const main = inDir(`${name}/bench/cli/main.ts`);
     fs.mkdirSync(path.dirname(main), { recursive: true });
     const text = JSON.stringify(fs.readFileSync(inDir(`${name}.json`), "utf8"));

@@ -13,17 +13,17 @@ const size = (flags: string, metrics = ["p99"]) =>
   sizeMeasuredStores(`engines --engines ${flags}`.split(" "), parseMetrics(metrics, "--metrics"));
 
 test.each([
-  ["fjall@.", "--records 84000 --cache-bytes 4194304"],
-  ["lsm --value 400", "--records 84000 --cache-bytes 16777216"],
-  ["lsm --value 20", "--records 420000 --cache-bytes 4194304"],
+  ["fjall@.", "--records 84000 --cache 4194304"],
+  ["lsm --value 400", "--records 84000 --cache 16777216"],
+  ["lsm --value 20", "--records 420000 --cache 4194304"],
   ["lsm --cache 32MiB", "--records 672000"],
-  ["lsm --cache-bytes 32MiB", "--records 672000"],
+  ["lsm --cache 32MiB", "--records 672000"],
   ["lsm --setting lsm.memtableBytes=8MiB", "--records 672000"],
   ["lsm.memtableBytes=8MiB", "--records 672000"],
   ["./mine.ts --suite ycsb", "--records 68000"],
   ["lsm --workload workloada --operations 500", "--records 68000"],
   ["lsm --time 1s --cache 1MiB,8MiB,2MiB", "--records 168000"],
-  ["lsm --cache-bytes=1MiB --value-size 1000,50", "--records 42000"],
+  ["lsm --cache=1MiB --value 1000,50", "--records 42000"],
   ["lsm --value 1MiB", "--records 1000"],
 ])("the stores of %s get %s, which is twice the largest cache", (flags, args) => {
   expect(size(flags)?.args.join(" ")).toBe(args);
@@ -74,6 +74,8 @@ test("every run of both versions gets the size, and each output states it once",
   const sides = ["base", "head"].flatMap((side) => {
     const main = path.join(dir, side, "bench/cli/main.ts");
     fs.mkdirSync(path.dirname(main), { recursive: true });
+    fs.mkdirSync(path.join(dir, side, "bench/system"));
+    fs.writeFileSync(path.join(dir, side, "bench/system/gate-link.ts"), "");
     const line = `"${side} " + process.argv.slice(2).join(" ") + "\\n"`;
     const append = `require("node:fs").appendFileSync(${JSON.stringify(log)}, ${line});`;
     fs.writeFileSync(main, `${append} console.log(${result});`);
@@ -82,7 +84,7 @@ test("every run of both versions gets the size, and each output states it once",
   const gate = (...flags: string[]) =>
     cli("gate", "ab", ...sides, "--runs", "6", ...flags, "--", "engines", "--time", "1s");
   const stated = "--records 84000, which is at least twice the 4";
-  const sized = "engines --time 1s --records 84000 --cache-bytes 4194304 --json";
+  const sized = "engines --time 1s --records 84000 --cache 4194304 --json";
   const summary = path.join(dir, "summary.md");
   const { out, err } = await gate("--summary", summary);
   expect((out + err).split(stated), err).toHaveLength(2);

@@ -97,16 +97,16 @@ test("names an inlined callee only if it accounts for the rise", () => {
   ]);
 });
 
-test("a base without --explain is not profiled, and an interrupt becomes a note", async () => {
+test("a version that fails is not profiled, and an interrupt becomes a note", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-suspects-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));
-  const program = path.join(dir, "old.js");
-  fs.writeFileSync(program, `console.error('unknown flag "--explain"'); process.exitCode = 64;`);
+  const program = path.join(dir, "failing.js");
+  fs.writeFileSync(program, `console.error("planted"); process.exitCode = 70;`);
   const version = { dir, program, args: ["engines"], env: {} };
   const versions = { base: version, head: version };
   expect((await explainVersions({ versions })).explanation).toMatchObject({
     outcome: "not profiled",
-    notes: ["Profiling stopped: the ringbench of base has no --explain."],
+    notes: [expect.stringMatching(/^Profiling stopped: .* exited with code 70 .*planted/)],
   });
   const { explanation } = await explainVersions({ versions, signal: AbortSignal.abort() });
   expect(explanation.notes).toEqual(["Profiling was interrupted."]);
