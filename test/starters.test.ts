@@ -150,7 +150,7 @@ describe.skipIf(!isInstallEnabled)(
         ["// const { Store }", "const { Store }"],
         ["new Map()", "new Store()"],
       );
-      const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
+      const short = "readrandom --operations 100000000 --warmup 10 --time 0.2s";
       edit(
         path.join(gateDir, "gate.sh"),
         ["fillrandom,readrandom", short],

@@ -13,6 +13,7 @@ import { guardCommandOutputs } from "./command-outputs.ts";
 import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
 import { explainFlagOfOtherCommand } from "./flags/other-commands.ts";
+import { findCurrentFlag } from "./flags/renamed-flags.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
@@ -298,6 +299,8 @@ function explainUnknownFlag(command: Command, flag: string, argv: readonly strin
       explainYcsbFlag(getFullCommandName(command), flag, known) ??
       explainDbBenchFlags(command, flag, argv));
   if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
+  const current = findCurrentFlag(command, flag.split("=")[0]!);
+  if (current !== undefined) return `unknown flag ${quoteInput(flag)}; it is now called ${current}`;
   return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);
 }
 

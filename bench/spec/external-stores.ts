@@ -27,13 +27,11 @@ export const store = settings({
   }),
   reads: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--read-level <level>",
-    older: ["--reads"],
     text: "Consistency level of reads, using the database's own name for it.",
     default: "the first level that the database supports",
   }),
   writes: setting(oneOrMore(z.string()).exactOptional(), {
     flag: "--write-level <level>",
-    older: ["--writes"],
     text: "Consistency level of writes, using the database's own name for it.",
     default: "the first level that the database supports",
   }),

@@ -5,7 +5,7 @@
 
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { COUNT_UNITS, isNumberWithComma, parseQuantity, parseTime } from "../system/quantity.ts";
+import { isNumberWithComma } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import { explainIssues } from "./explain.ts";
 import { normaliseFlag } from "./names.ts";
@@ -63,7 +63,7 @@ export type AcceptedSettings = Readonly<Record<string, Override | false>>;
 
 interface AcceptedSetting extends Override {
   readonly setting: Setting;
-  /** The setting's flag, followed by the legacy spellings that this command does not reuse. */
+  /** The setting's flag, followed by the other spellings that this command does not reuse. */
   readonly fields: readonly Field[];
 }
 
@@ -173,7 +173,7 @@ export class SpecFields {
         continue;
       }
       flagsByPath.set(setting.path, flag);
-      const text = field?.isHidden ? withUnit(String(value), setting.legacyUnit) : String(value);
+      const text = String(value);
       setPath(part, setting.path, value === true || (isList ? parseValues(flag, text) : text));
     }
     const result = commandSettingsSchema.safeParse(part, { reportInput: true });
@@ -194,11 +194,8 @@ export class SpecFields {
     const given = this.all.flatMap((field) => {
       const value = spec[getSpecName(field)];
       if (value === undefined) return [];
-      const [name, values] = toCurrentSpelling(
-        getFlagName(field),
-        [value].flat().map(String),
-        field.isHidden === true,
-      );
+      const name = toShownName(getFlagName(field), field.isHidden === true);
+      const values = [value].flat().map(String);
       return [[name, toFileValue(values, field.isRepeatable === true)]];
     });
     const all: Readonly<Record<string, FileSpec[string] | undefined>> = {
@@ -276,16 +273,10 @@ function parseValue(field: Field, value: unknown): Spec[string] | undefined {
   return values.join(", ");
 }
 
-/** Converts a legacy flag name and its values to the equivalent current spelling. */
-export function toCurrentSpelling(
-  name: string,
-  values: readonly string[],
-  isHidden: boolean,
-): readonly [name: string, values: readonly string[]] {
+/** Converts the name of a hidden flag to the spelling that the help shows. */
+export function toShownName(name: string, isHidden: boolean): string {
   const setting = COMMAND_SETTINGS.find(({ older }) => isHidden && older?.includes(`--${name}`));
-  if (setting === undefined) return [name, values];
-  const converted = values.map((value) => withUnit(value, setting.legacyUnit));
-  return [getFlagName({ flag: setting.flag! }), converted];
+  return setting === undefined ? name : getFlagName({ flag: setting.flag! });
 }
 
 /** Splits a list into its values. */
@@ -327,13 +318,6 @@ function isInEffect({ path }: Setting, spec: Values, targets: readonly TargetKin
   // Linearizable keys go through consensus, so consistency levels do not affect them.
   if (path.startsWith("consistency.") && spec.conflicts === "linearizable") return false;
   return targets.some((target) => hasEffect(path, target));
-}
-
-/** Appends the unit that a legacy flag implied, if the text is a bare number. */
-function withUnit(text: string, unit: string | undefined): string {
-  const hasUnit = !Number.isNaN(parseTime(text));
-  const value = parseQuantity(text, COUNT_UNITS);
-  return unit === undefined || hasUnit || Number.isNaN(value) ? text : `${value}${unit}`;
 }
 
 function setPath(part: Record<string, unknown>, path: string, value: unknown): void {

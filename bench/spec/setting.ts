@@ -11,10 +11,8 @@ interface SettingInfo {
   readonly default?: string;
   /** The flag as `--help` shows it: `--clients <n>`. Absent for file-only settings. */
   readonly flag?: string;
-  /** Legacy spellings of the flag that are still accepted. */
+  /** Other spellings of the flag, such as that of db_bench, which the help omits. */
   readonly older?: readonly string[];
-  /** The unit of a bare number after a legacy flag. */
-  readonly legacyUnit?: string;
   /** The targets that support the setting; all of them by default. */
   readonly targets?: readonly TargetKind[];
 }

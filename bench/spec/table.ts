@@ -253,13 +253,10 @@ const workload = settings({
     text:
       "Duration of the measured phase, such as 30s. Workloads that are not steady, such as " +
       "fills, are not ranked if it cuts their operations short.",
-    older: ["--max-time"],
-    legacyUnit: "s",
   }),
   value: setting(oneOrMore(size({ min: 0, max: 2 ** 30 })).prefault(1000), {
     flag: "--value <bytes>",
     text: "Size of a value, such as 1KiB.",
-    older: ["--value-size"],
   }),
   compressionRatio: setting(oneOrMore(compressionRatio()).exactOptional(), {
     flag: "--compression-ratio <ratio>",
@@ -323,7 +320,7 @@ const load = settings({
     text:
       "Logical clients. Without a rate, each waits for its response; with a rate, it is the " +
       "maximum number of requests in flight.",
-    older: ["--concurrency", "--threads"],
+    older: ["--threads"],
   }),
   cores: setting(oneOrMore(count({ min: 1, max: CORES_MAX })).exactOptional(), {
     flag: "--cores <n>",
@@ -469,7 +466,6 @@ const part = {
   cache: setting(oneOrMore(size({ min: 0 })).prefault("32MiB"), {
     flag: "--cache <bytes>",
     text: "Memory for caches and write buffers, shared by all nodes.",
-    older: ["--cache-bytes"],
     targets: STORE_TARGETS,
   }),
   memory: setting(oneOrMore(size({ min: 1 })).exactOptional(), {

@@ -88,7 +88,7 @@ function writeResults(): void {
   run(`engines ${small} --benchmarks fillseq,readrandom --out results/first`);
   run("gate history --db results/runs.sqlite --add results/first", [0, 2]);
   fs.writeFileSync(file("baseline.json"), run("gate baseline results/first"));
-  run("engines --suite faults --engines memory --max-time 2 --out results/faults", [0, 1, 2]);
+  run("engines --suite faults --engines memory --time 2s --out results/faults", [0, 1, 2]);
   const requirements = "--data 1MB --seconds 1 --engines memory --durability sync";
   run(`choose ${requirements} --save results/choose.yaml --out results/choose`);
   run("quorum --operations 200 --records 64 --out results/quorum");

@@ -1,14 +1,25 @@
 // Checks that every command, flag, JSON field and export of each release still exists. Additions
-// are allowed.
+// are allowed. The exceptions were undocumented, and the changelog has their upgrade steps.
 
 import { describe, expect, test } from "vitest";
 import { readExportSurface } from "./exports.ts";
 import { RELEASES } from "./releases.ts";
 import { readCommandSurface, readDocumentSurface } from "./surface.ts";
+import withdrawnExports from "./withdrawn-exports.json" with { type: "json" };
 
 const commands = await readCommandSurface();
 const exported = await readExportSurface();
 const documents = await readDocumentSurface();
+
+const WITHDRAWN_EXPORTS: Readonly<Record<string, readonly string[]>> = withdrawnExports;
+const WITHDRAWN_FLAGS: Readonly<Record<string, readonly string[]>> = {
+  start: ["--concurrency"],
+  choose: ["--writes", "--cache-bytes", "--concurrency"],
+  engines: ["--reads", "--writes", "--cache-bytes", "--max-time", "--value-size", "--concurrency"],
+  quorum: ["--max-time", "--value-size", "--concurrency"],
+  "ycsb load": ["--reads", "--writes", "--cache-bytes"],
+  "ycsb run": ["--reads", "--writes", "--cache-bytes"],
+};
 
 const FIX = "restore it: `npm run -s record` never changes what a release has promised";
 
@@ -17,7 +28,9 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
     const removed = Object.entries(release.commands).flatMap(([command, flags]) => {
       const known = commands[command];
       if (known === undefined) return [command];
-      return flags.filter((flag) => !known.includes(flag)).map((flag) => `${command} ${flag}`);
+      const withdrawn = (WITHDRAWN_FLAGS[command] ?? []).map((flag) => `${flag} <value>`);
+      const lost = flags.filter((flag) => !known.includes(flag) && !withdrawn.includes(flag));
+      return lost.map((flag) => `${command} ${flag}`);
     });
     expect(removed, FIX).toEqual([]);
   });
@@ -36,7 +49,10 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
   test("the package still exports every name, and classes keep every member", () => {
     const removed = Object.entries(release.exports).flatMap(([entry, names]) =>
       (["values", "types", "members"] as const).flatMap((kind) => {
-        const lost = names[kind].filter((name) => !exported[entry]?.[kind].includes(name));
+        const promised = names[kind].filter((name) => {
+          return !WITHDRAWN_EXPORTS[entry]?.includes(name.split(".")[0]!);
+        });
+        const lost = promised.filter((name) => !exported[entry]?.[kind].includes(name));
         return lost.map((name) => `${entry}: ${name}`);
       }),
     );

@@ -3,7 +3,6 @@
 // The names and their meanings are from `db_bench --help` of RocksDB 7.8.
 
 import type { Command } from "commander";
-import { COUNT_FLAGS, isInteger } from "../../methods/engines/db-bench-names.ts";
 
 /**
  * The replacement for each db_bench flag, starting with a ringbench flag; null if there is none.
@@ -103,9 +102,10 @@ export function explainDbBenchFlags(
     const [, flag = "", typed = "", value] = /^(--?([a-z][\w-]*))(?:=(.*))?$/is.exec(arg) ?? [];
     const name = typed.replaceAll("-", "_");
     const option = command.options.find(({ long }) => long === flag);
-    const isCount = COUNT_FLAGS.some((each) => each === name) && isInteger(value ?? args[i + 1]);
     const isRingbenchFlag = option?.isBoolean() ? value === undefined : option !== undefined;
-    if (isRingbenchFlag && !(isCount && option!.hidden)) continue;
+    // db_bench has counts after these flags, whereas early releases had consistency levels.
+    const isLevel = /^(?:reads|writes)$/.test(name) && /^[a-z]/i.test(value ?? args[i + 1] ?? "");
+    if (isRingbenchFlag || isLevel) continue;
     const replacement = DB_BENCH_FLAGS.get(name);
     const isUnlisted = typed.includes("_") && !hasFlag(`--${typed.replaceAll("_", "-")}`);
     if (replacement && hasFlag(replacement.split(" ")[0]!)) {

@@ -2,7 +2,7 @@
 // (`saved-command.ts`).
 
 import type { Command, Option } from "commander";
-import { type FileSpec, toCurrentSpelling, toFileValue } from "../../spec/fields.ts";
+import { type FileSpec, toFileValue, toShownName } from "../../spec/fields.ts";
 import { getFullCommandName } from "../command-name.ts";
 
 /** Flags that control where output goes, rather than what is measured. */
@@ -41,12 +41,9 @@ export function listGivenFlags(command: Command): GivenFlags {
   });
 }
 
-/**
- * Converts a flag to its current name, as shown in the help, and its values to the equivalent
- * values for that name.
- */
+/** Gives a flag the name that the help shows. */
 export function toCanonicalFlag(option: Option, values: readonly string[]): GivenFlags[number] {
-  return toCurrentSpelling(option.name(), values, option.hidden);
+  return [toShownName(option.name(), option.hidden), values];
 }
 
 /** Returns the flags and arguments of a command, without output flags. */

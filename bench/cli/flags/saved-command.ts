@@ -22,6 +22,7 @@ import type { FileKind } from "../../system/output/file-kinds.ts";
 import { hideSecrets } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
 import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
+import { renameFlags, renameSavedFlag } from "./renamed-flags.ts";
 
 type CommandName = keyof typeof SAVED_COMMANDS;
 
@@ -98,15 +99,15 @@ export class SavedCommand {
   }
 
   /** Converts the saved flags and arguments to command-line arguments. */
-  toArgs({ options, registeredArguments }: Command): string[] {
+  toArgs(command: Command): string[] {
+    const { options, registeredArguments } = command;
     const findOption = (name: string) => {
       return options.find((each) => [each.name(), each.attributeName(), each.long].includes(name));
     };
     const fileFlags: GivenFlags = this.#given.map(([name, values]) => {
       const option = findOption(name);
-      return option === undefined || name === option.long
-        ? [name, values]
-        : toCanonicalFlag(option, values);
+      if (option === undefined) return renameSavedFlag(command, name, values);
+      return name === option.long ? [name, values] : toCanonicalFlag(option, values);
     });
     const positionals: string[] = [];
     const flags = Object.entries({
@@ -124,7 +125,7 @@ export class SavedCommand {
         return parseBoolean(values[0]?.toLowerCase()) === false ? [] : [flag];
       return (isRepeatable(option) ? values : [values.join(",")]).flatMap((value) => [flag, value]);
     });
-    return positionals.length === 0 ? args : [...args, "--", ...positionals];
+    return positionals.length === 0 ? args : [...args, "--", ...renameFlags(command, positionals)];
   }
 
   /** Prefixes a message that mentions a flag with that flag's position in the file. */

@@ -1,14 +1,6 @@
-// Advice for db_bench benchmarks and count flags that `engines` does not support by that name.
+// Advice for db_bench benchmarks that `engines` does not support by that name.
 //
 // The names and their meanings are from `db_bench --help` of RocksDB 7.8.
-
-/** Our legacy names for --read-level and --write-level; db_bench uses them for operation counts. */
-export const COUNT_FLAGS = ["reads", "writes"] as const;
-
-/** Accepts negative numbers too, because db_bench uses -1 for "as many as --num". */
-export function isInteger(text: string | undefined): boolean {
-  return /^-?\d+$/.test(text ?? "");
-}
 
 /**
  * Suggests running the `mix` benchmark. The advice sets skew=0, because db_bench draws keys

@@ -24,7 +24,7 @@ import type { CommandSettings } from "../../spec/table.ts";
 import { readModelSize, TraceCache } from "../../system/input/trace-source.ts";
 import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
+import { explainDbBenchBenchmarks } from "./db-bench-names.ts";
 import {
   AGEING_SUITE,
   dbBenchSuite,
@@ -138,9 +138,6 @@ export interface EnginesSpec extends ClusterSpec {
   readonly arrivals?: string;
   readonly speed?: string;
   readonly store?: string;
-  /** `reads` and `writes` are legacy names for the consistency levels of `store`. */
-  readonly reads?: string;
-  readonly writes?: string;
   /** Whether to measure with a cold page cache. */
   readonly cold?: true;
   readonly memory?: string;
@@ -171,7 +168,7 @@ const REPLAY_CLIENTS = "16";
 export function withImpliedDefaults(spec: Spec): Spec {
   if (spec.suite === AGEING_SUITE.name) return { records: String(AGEING_SIZES.records), ...spec };
   if (spec.trace === undefined) return spec;
-  const hasClients = (spec.clients ?? spec.concurrency ?? spec.threads) !== undefined;
+  const hasClients = (spec.clients ?? spec.threads) !== undefined;
   const model = readModelSize(String(spec.trace));
   return {
     ...spec,
@@ -198,7 +195,6 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
           isEntireSuite ? listEntireSuite(suite) : suite.defaults,
         )
       : parseBenchmarks(spec.benchmarks, suite);
-  checkCountFields(spec);
   if (spec.arrivals !== undefined && spec.rate === undefined) {
     throw new UsageError("--arrivals requires --rate");
   }
@@ -364,16 +360,6 @@ function parseBenchmarks(list: string, suite: Suite): string[] {
   const advice = explainDbBenchBenchmarks(unknown);
   if (advice !== undefined) throw new UsageError(advice);
   return names.map((name) => (isWorkloadFile(name) ? name : checkBenchmark(name, suite)));
-}
-
-/** Throws UsageError for db_bench's `--reads=N` or `--writes=N`, which the parser accepts. */
-function checkCountFields(spec: EnginesSpec): void {
-  const name = COUNT_FLAGS.find((flag) => isInteger(spec[flag]));
-  if (name === undefined || spec.store !== undefined) return;
-  const problem = `in ringbench, --${name} sets the consistency level of a --store`;
-  throw new UsageError(
-    `${problem}; in a command from db_bench, replace --${name} with --operations`,
-  );
 }
 
 function checkBenchmark(name: string, suite: Suite): string {

@@ -134,7 +134,7 @@ export function countNodes({ cluster }: Question): number {
 /** Returns the settings that vary only as a consequence of others. */
 function listDerivedFactors(values: QuorumValues): string[] {
   const lists = findLists(values);
-  const hasClients = lists.some((name) => ["clients", "concurrency", "threads"].includes(name));
+  const hasClients = lists.some((name) => ["clients", "threads"].includes(name));
   const sizes = ["operations", "records", ...(hasClients ? [] : ["clients"])];
   const unlisted = ["nodes", ...(values.rate === undefined ? [] : sizes)];
   return ["costs", ...unlisted.filter((name) => !lists.includes(name))];

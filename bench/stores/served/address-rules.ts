@@ -48,7 +48,7 @@ export const ADDRESS_RULES: Readonly<Record<string, AddressRules>> = {
       ...loginParameterAdvice,
       ssl: NO_TLS,
       tls: NO_TLS,
-      consistency: "set consistency levels with --reads and --writes",
+      consistency: "set consistency levels with --read-level and --write-level",
     },
   },
   etcd: {

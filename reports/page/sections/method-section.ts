@@ -54,7 +54,7 @@ const SWITCHES: ReadonlySet<string> = new Set([
   "verbose",
 ]);
 
-/** Extracts the settings from a command line: `--value-size 1KB` becomes "value size: 1KB". */
+/** Extracts the settings from a command line: `--scan-length 10` becomes "scan length: 10". */
 function parseGivenSettings([, commandName = "", ...args]: readonly string[]): Settings {
   const settings = new Map<string, string>();
   const add = (flag: string, value: string) => {

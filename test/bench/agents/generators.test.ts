@@ -179,7 +179,7 @@ test.each([
 test("`engines --cores 1,2` runs every operation once, and draws a scaling chart", async () => {
   const engines = "hashlog,lsm,memory,lmdb,null";
   const out = path.join(dir, "out");
-  const sizes = ["--records", "3000", "--concurrency", "5", "--cores", "1,2", "--out", out];
+  const sizes = ["--records", "3000", "--clients", "5", "--cores", "1,2", "--out", out];
   const benchmarks = ["--benchmarks", "fillrandom,readrandom", "--json"];
   const run = await inProcessCli("engines", "--engines", engines, ...benchmarks, ...sizes);
   expect(run.exit).toBe(0);
@@ -266,18 +266,10 @@ test("an experiment can vary the number of generators", async () => {
 });
 
 test("more threads than clients, and a single-threaded engine, are rejected", async () => {
-  const tooFewClients = await cli(
-    "engines",
-    "--engines",
-    "lsm",
-    "--cores",
-    "3",
-    "--concurrency",
-    "2",
-  );
+  const tooFewClients = await cli("engines", "--engines", "lsm", "--cores", "3", "--clients", "2");
   expect(tooFewClients).toMatchObject({ exit: 64, err: expect.stringContaining("--clients 3") });
   const engineFile = writeSingleThreadedEngine(dir);
-  const load = ["--cores", "2", "--concurrency", "2", "--dir", dir];
+  const load = ["--cores", "2", "--clients", "2", "--dir", dir];
   const single = await cli("engines", "--engines", `lsm,${engineFile}`, ...load);
   expect(single).toMatchObject({
     exit: 64,

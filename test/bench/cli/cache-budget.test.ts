@@ -1,4 +1,4 @@
-// `--cache-bytes` sets the same memory budget for every engine in every command. The budget also
+// `--cache` sets the same memory budget for every engine in every command. The budget also
 // limits the values that the `memory` engine holds in RAM, unless its `memoryBytes` setting is set.
 
 import fs from "node:fs";
@@ -33,8 +33,8 @@ async function measureValueBytes(...argv: string[]): Promise<number> {
 
 const measureEnginesCommand = (...argv: string[]) =>
   measureValueBytes(
-    ...["engines", "--engines", "memory", "--benchmarks", "fillseq", "--value-size", "1000"],
-    ...["--records", String(RECORDS), "--cache-bytes", "512KiB", "--dir", dir, ...argv],
+    ...["engines", "--engines", "memory", "--benchmarks", "fillseq", "--value", "1000"],
+    ...["--records", String(RECORDS), "--cache", "512KiB", "--dir", dir, ...argv],
   );
 
 test("`engines` stays within the budget, unless memoryBytes overrides it", async () => {
@@ -48,14 +48,7 @@ test("`engines` stays within the budget, unless memoryBytes overrides it", async
 
 test("`engines --nodes` applies the budget to all nodes combined", async () => {
   const nodes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--nodes", "2", "--n", "1"];
-  const engineArgs = [
-    "--engines",
-    "memory",
-    "--records",
-    String(RECORDS),
-    "--cache-bytes",
-    "512KiB",
-  ];
+  const engineArgs = ["--engines", "memory", "--records", String(RECORDS), "--cache", "512KiB"];
   const { out } = await inProcessCli("engines", ...nodes, ...engineArgs, "--dir", dir, "--json");
   const { rows } = resultSchema.parse(JSON.parse(out));
   const residentBytes = rows.map(
@@ -67,7 +60,7 @@ test("`engines --nodes` applies the budget to all nodes combined", async () => {
 
 test("`ycsb` and `run` stay within the budget", async () => {
   const store = ["--engine", "memory", "--dir", path.join(dir, "ycsb"), "--preset", "workloada"];
-  const sizes = ["-p", `recordcount=${RECORDS}`, "--cache-bytes", "512KiB"];
+  const sizes = ["-p", `recordcount=${RECORDS}`, "--cache", "512KiB"];
   expect(await measureValueBytes("ycsb", "load", ...store, ...sizes)).toBeLessThan(BUDGET);
   const file = path.join(dir, "experiment.yaml");
   const workload = `{name: workloadc, records: ${RECORDS}, operations: 100}`;

@@ -21,7 +21,7 @@ afterAll(() => {
 });
 
 const DATA = ["--dir", path.join(dir, "data")];
-const SIZES = ["--records", "100", "--benchmarks", "readrandom", "--concurrency", "2"];
+const SIZES = ["--records", "100", "--benchmarks", "readrandom", "--clients", "2"];
 
 const WARNING =
   "ringbench: requested load from 2 cores, but this machine has " +

@@ -45,16 +45,7 @@ describe("engines", () => {
   });
 
   test("suite ycsb with --latency off reports counts but no latencies", async () => {
-    const args = [
-      "--engines",
-      "memory",
-      "--suite",
-      "ycsb",
-      "--records",
-      "300",
-      "--value-size",
-      "100",
-    ];
+    const args = ["--engines", "memory", "--suite", "ycsb", "--records", "300", "--value", "100"];
     const run = ["--benchmarks", "workloada,workloadd,workloade", "--latency", "off", "--json"];
     const { exit, out } = await inProcessCli("engines", ...args, ...run, "--dir", dir);
     expect(exit).toBe(0);
@@ -103,7 +94,7 @@ describe("engines", () => {
     const { exit, out } = await inProcessCli(
       "engines",
       ...args,
-      "--concurrency",
+      "--clients",
       "4",
       "--json",
       "--dir",
@@ -145,7 +136,7 @@ describe("engines", () => {
   });
 
   test("an open-loop row has its rate, arrival process and generator lateness", async () => {
-    const load = ["--rate", "20_000", "--arrivals", "poisson", "--concurrency", "4"];
+    const load = ["--rate", "20_000", "--arrivals", "poisson", "--clients", "4"];
     const args = ["--benchmarks", "readrandom", "--operations", "2e3", "--dir", dir];
     const { exit, out } = await cli("engines", ...quick, ...load, ...args);
     expect(exit).toBe(0);

@@ -57,7 +57,7 @@ test.each([
 test("one error translates all db_bench flags, and ignores valid ringbench flags", async () => {
   const line = "engines --benchmarks=fillseq --reads 5 --num=9 --threads=2 --open_files=9 --sync";
   expect((await cli(...line.split(" "))).err).toBe(
-    'ringbench: unknown flag "--num"; to convert a db_bench command, replace --reads with ' +
+    'ringbench: unknown flag "--reads"; to convert a db_bench command, replace --reads with ' +
       "--operations; replace --num with --records; replace --sync with --durability sync; " +
       "remove --open_files (no equivalent)\n",
   );

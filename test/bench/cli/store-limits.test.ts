@@ -42,7 +42,7 @@ test("of several engines, only the one whose limit is exceeded is skipped", asyn
 });
 
 test.for<string[]>([
-  ["engines", "--engines", "memory", "--value-size", "65MiB"],
+  ["engines", "--engines", "memory", "--value", "65MiB"],
   ["ycsb", "load", "--engine", "memory", "-p", "recordcount=1", "-p", "fieldlength=7000000"],
 ])("%j is rejected for its value size", async (argv) => {
   const { exit, err } = await cli(...argv, "--dir", path.join(dir, "data"));

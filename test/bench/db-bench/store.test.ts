@@ -240,7 +240,7 @@ describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
     });
 
     test("a read without a fill finds every key, even with several threads", async () => {
-      const more = ["--benchmarks", "readrandom", "--concurrency", "2", "--db-bench"];
+      const more = ["--benchmarks", "readrandom", "--clients", "2", "--db-bench"];
       const { result } = await compare(...more);
       const row = result.rows.find(({ engine }) => engine === "db_bench")!;
       expect(row).toMatchObject({ concurrency: 2, operations: 1000, records: 1000 });

@@ -27,7 +27,7 @@ async function runPatterns(engine: string, ...more: string[]) {
 }
 
 test("every operation of every pattern succeeds and finds its key", async () => {
-  const { rows } = await runPatterns("memory", "--concurrency", "4", "--value-size", "100");
+  const { rows } = await runPatterns("memory", "--clients", "4", "--value", "100");
   const names = PATTERNS.map(({ name }) => name).filter(
     (name) => !["trace", "feed"].includes(name),
   );

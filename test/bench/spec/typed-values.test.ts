@@ -6,7 +6,6 @@ import { parseDeadlineSeconds } from "../../../bench/methods/choose/race/deadlin
 import { parseMetricRequest } from "../../../bench/methods/gate/verdict/metric-request.ts";
 import { planYcsb } from "../../../bench/methods/ycsb/plan.ts";
 import { parseSettings } from "../../../bench/spec/engine-list.ts";
-import { toCurrentSpelling } from "../../../bench/spec/fields.ts";
 import { count, duration, rate, size } from "../../../bench/spec/kinds.ts";
 import {
   parseBytes,
@@ -68,7 +67,6 @@ describe("a time", () => {
     expect(parseTimeIn("s", "--seconds", text, ANY)).toBe(seconds);
     expect(parseDeadlineSeconds(text)).toBe(seconds);
     expect(duration(ANY).parse(text)).toBe(seconds * 1000);
-    expect(toCurrentSpelling("max-time", [text], true)).toEqual(["time", [text]]);
     expect(parseMetricRequest(`p99 < ${text}`)?.limit?.value).toBe(seconds * 1e9);
     expect(parseRequirements(`reopen < ${text}`)).toHaveLength(1);
   });

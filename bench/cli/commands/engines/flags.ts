@@ -20,7 +20,7 @@ import { addFields, DRY_RUN, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.
 /** The flags that have an effect with `--suite faults`. */
 const FAULT_FLAGS: ReadonlySet<string> = new Set([
   ...["suite", "engines", "benchmarks", "durability", "setting", "seed", "time", "case"],
-  ...["maxTime", "dir", "save", "out", "json", "schema"],
+  ...["dir", "save", "out", "json", "schema"],
 ]);
 
 const GROUP_LINES = [...DRIVER_GROUPS].map(([name, members]) => `  ${name}: ${members.join(", ")}`);

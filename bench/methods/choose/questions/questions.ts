@@ -187,7 +187,7 @@ function readQuestion(
     // Every setting that applies to an external store also applies to engines.
     store === undefined ? "engine" : "store",
   );
-  const given = (spec.cache ?? spec.cacheBytes) === undefined ? undefined : part.cache[0];
+  const given = spec.cache === undefined ? undefined : part.cache[0];
   const [first, ...others] = part.memory ?? [];
   const memory = first === undefined ? [] : [first, ...others.toSorted((a, b) => b - a)];
   const bounds = memory.map((memoryBytes) => {

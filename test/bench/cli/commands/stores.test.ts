@@ -83,7 +83,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const { address, servers, interrupt } = await spawnStores("redis", "--replicas", "1");
       expect(servers).toEqual(["redis-1", "redis-2"]);
       const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
-      const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
+      const loaded = await cli(...load, "-p", "recordcount=10", "--write-level", "WAIT 1");
       expect(loaded).toMatchObject({ exit: 0 });
       const ending = /`ringbench (stores clear .*)` removes them\n.*next, to run the .*\n$/;
       const [, clear] = ending.exec(loaded.err)!;

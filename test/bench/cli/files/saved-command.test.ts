@@ -72,7 +72,7 @@ async function saveAndRead(commandName: string, ...args: string[]): Promise<unkn
 }
 
 test("a saved file uses the documented flag names, and omits outputs and passwords", async () => {
-  const engines = ["--engines", "lsm,null", "--value-size", "400", "--max-time", "3", "--cold"];
+  const engines = ["--engines", "lsm,null", "--value", "400", "--time", "3s", "--cold"];
   expect(
     await saveAndRead("engines", ...engines, "--dir", "data", "--out", "mine", "--json"),
   ).toEqual({

@@ -91,7 +91,7 @@ test("an unsupported workload is rejected in one line, before anything is writte
 
 test("`engines` measures the store alongside the engines, also with scans", () => {
   const suite = ["engines", "--suite", "ycsb", "--benchmarks", "workloada,workloade"];
-  const sizes = ["--engines", "memory", "--records", "30", "--concurrency", "2", "--json"];
+  const sizes = ["--engines", "memory", "--records", "30", "--clients", "2", "--json"];
   const outcome = runRingbench(...suite, ...sizes, "--store", formatAddress(TINY));
   expect(outcome).toMatchObject({ exit: 0 });
   const { rows } = parseResult(outcome.out);

@@ -94,7 +94,7 @@ test.each([
   ["cassandra://h?ssl=true", "parameter ssl is not supported: TLS is not supported for this store"],
   [
     "cassandra://h?consistency=QUORUM",
-    "consistency is not supported: set .* with --reads and --writes",
+    "consistency is not supported: set .* with --read-level and --write-level",
   ],
   ["etcds://h?cacert=ca.pem", "cacert is not supported: certificates are always verified"],
   ["postgres://h/d?currentSchema=shop", "currentSchema is not supported: use schema=NAME"],

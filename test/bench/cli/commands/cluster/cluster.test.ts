@@ -96,8 +96,8 @@ describe("an in-process cluster", () => {
 
   test("gets its own rows in `engines`, after the rows of the single engines", async () => {
     const selection = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
-    const size = ["--records", "100", "--operations", "200", "--value-size", "50"];
-    const shape = ["--nodes", "3", "--r", "1,2", "--w", "1,2", "--concurrency", "4"];
+    const size = ["--records", "100", "--operations", "200", "--value", "50"];
+    const shape = ["--nodes", "3", "--r", "1,2", "--w", "1,2", "--clients", "4"];
     const { exit, out, err } = await cli(
       ...["engines", ...selection, ...size, ...shape, "--dir", dir, "--json"],
     );

@@ -304,7 +304,7 @@ describe("from the command line", () => {
   });
 
   test("--watch prints the metrics every second", async () => {
-    const limit = ["--operations", "1e9", "--records", "1000", "--max-time", "1.3"];
+    const limit = ["--operations", "1e9", "--records", "1000", "--time", "1.3s"];
     const benchmarkArgs = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
     const run = await cli("engines", "--engines", engine, ...benchmarkArgs, "--watch");
     const states = normaliseSpaces(run.err.split("\n")).filter((line) =>
