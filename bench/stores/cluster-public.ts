@@ -1,51 +1,8 @@
-// The public API of the cluster layer, `ringbench/cluster`: it runs nodes and clients, plans rings,
-// merges versions and checks histories. This file only re-exports. It lives in bench/ because
-// `connectCluster` uses the system clock and timers.
+// The public API of the cluster layer, `ringbench/cluster`: it runs nodes and clients, and plans
+// rings. This file only re-exports. It lives in bench/ because `connectCluster` uses the system
+// clock and timers.
 
-export type {
-  EventType,
-  HistoryEvent,
-  HistoryFunction,
-  Verdict,
-  Violation,
-} from "../../cluster/checking/history.ts";
-export { HistoryError, type HistoryErrorCode } from "../../cluster/checking/history.ts";
-export {
-  checkLinearizability,
-  type LinearizabilityOptions,
-  type LinearizabilityResult,
-} from "../../cluster/checking/linearizability.ts";
-export {
-  checkLostWrites,
-  // A tolerated loss: every replica that had the write lost its data before replicating it.
-  type ExcusedLoss,
-  type LostWritesOptions,
-  type LostWritesVerdict,
-  type ReplicaState,
-} from "../../cluster/checking/lost-writes.ts";
-export {
-  checkAgreement,
-  checkLists,
-  checkMovement,
-  checkOwnership,
-  // The preference lists and rings that the placement checks take as input.
-  type JudgedList,
-  type JudgedRing,
-  type PlacementProblem,
-} from "../../cluster/checking/placement.ts";
-export { checkRegular, type RegularOptions } from "../../cluster/checking/regular.ts";
-export {
-  checkSessions,
-  type Guarantee,
-  type GuaranteeCount,
-  type SessionsOptions,
-  type SessionsVerdict,
-} from "../../cluster/checking/sessions.ts";
-export {
-  type CausalOrder,
-  checkSiblings,
-  type SiblingsOptions,
-} from "../../cluster/checking/siblings.ts";
+export type { JudgedList, JudgedRing } from "../../cluster/checking/placement.ts";
 export type {
   ClientOptions,
   ClientRuntime,
@@ -81,40 +38,25 @@ export type {
 } from "../../cluster/ownership/autoscale-settings.ts";
 export type { AutoscaleParts } from "../../cluster/ownership/autoscaler.ts";
 export type { ChangePreview, ChangeRequest } from "../../cluster/ownership/change-plan.ts";
-export {
-  // Creates the initial ring ownership of a new cluster.
-  foundingOwnership,
-  type Ownership,
-  type RingChange,
-} from "../../cluster/ownership/ownership.ts";
+export type { Ownership, RingChange } from "../../cluster/ownership/ownership.ts";
 export type { AwaitedMember, ChangeStatus } from "../../cluster/ownership/ring-changes.ts";
 // `Steward` carries out ring changes, such as adding and removing nodes.
 export { Steward } from "../../cluster/ownership/steward.ts";
-export { type Finding, Scrub } from "../../cluster/repair/scrub.ts";
 export type { Consistency, Level } from "../../cluster/replication/consistency.ts";
-export { topologyOf } from "../../cluster/replication/topology.ts";
-export { decodeRing, encodeRing } from "../../cluster/ring/encoding.ts";
 export { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 export type { PlacementRules, ReplicationRule, RingNode } from "../../cluster/ring/nodes.ts";
 export {
-  idealShare,
   type Move,
-  movedShare,
   plan,
   type RingPlan as Plan,
 } from "../../cluster/ring/plan.ts";
 export { positionOf } from "../../cluster/ring/position.ts";
 export {
-  type ActiveList,
-  type ActiveReplica,
-  activeList,
-  fallbacksOf,
   type PreferenceList,
   PreferenceLists,
 } from "../../cluster/ring/preference-list.ts";
 export { randomTokens } from "../../cluster/ring/random-tokens.ts";
 export type { Ring } from "../../cluster/ring/ring.ts";
-export { RingError, type RingErrorCode } from "../../cluster/ring/ring-error.ts";
 export type { RingStrategy } from "../../cluster/ring/strategy.ts";
 export type {
   NodeClock,
@@ -129,24 +71,8 @@ export type { Identity } from "../../cluster/transport/grpc/access.ts";
 export type { Connection } from "../../cluster/transport/grpc/connect.ts";
 // `Turns` schedules callbacks in the current or the next event-loop tick.
 export { LocalNetwork, type Turns } from "../../cluster/transport/local.ts";
-export {
-  type Context,
-  decodeContext,
-  encodeContext,
-  formatContext,
-  parseContext,
-} from "../../cluster/versioning/codec.ts";
-export type { Version } from "../../cluster/versioning/dvv-set.ts";
-export {
-  join,
-  last,
-  reconcile,
-  type VectorClock,
-} from "../../cluster/versioning/dvv-set.ts";
-export { VersioningError, type VersioningErrorCode } from "../../cluster/versioning/errors.ts";
-export type { ConflictPolicy, PolicyName, PolicyOptions } from "../../cluster/versioning/policy.ts";
-export { createPolicy } from "../../cluster/versioning/policy.ts";
-export { type Repair, type Reply, repairs } from "../../cluster/versioning/repair-plan.ts";
-export { mergeClocks } from "../../cluster/versioning/vector-clock.ts";
+export type { Context } from "../../cluster/versioning/codec.ts";
+export type { VectorClock, Version } from "../../cluster/versioning/dvv-set.ts";
+export type { PolicyName } from "../../cluster/versioning/policy.ts";
 export type { AnsweredBy, ManyEntry, ReadMode } from "../../cluster/wire/message.ts";
 export { type ConnectClusterOptions, connectCluster } from "./cluster/connect-cluster.ts";

@@ -1,9 +1,8 @@
 // Dotted version vector sets: the siblings of one key and their causality in one clock (Almeida,
 // Baquero, Goncalves, Preguica, Fonte: "Scalable and Accurate Causality Tracking for Eventually
 // Consistent Stores", DAIS 2014; Goncalves et al.: "Concise Server-Wide Causality Management for
-// Eventually Consistent Data Stores", DAIS 2015). The functions `join`, `values`, `sync`, `event`,
-// `update`, `last`, `lww` and `reconcile` are named as in the papers and their reference
-// implementation.
+// Eventually Consistent Data Stores", DAIS 2015). The functions `sync`, `event`, `update`, `last`
+// and `lww` are named as in the papers and their reference implementation.
 //
 // An event is one write, numbered by an actor. An entry (actor, counter, slots) records that the
 // set has seen the actor's first `counter` events; slot i holds event counter - i. Events older
@@ -183,16 +182,6 @@ export function newWithContext(context: readonly DvvEntry[], version: Version): 
   return { entries: context, anonymous: [version] };
 }
 
-/** Returns the vector clock of a set, without its values. */
-export function join(set: DvvSet): DvvEntry[] {
-  return set.entries.map((entry) => new DvvEntry(entry, entry.counter, NONE));
-}
-
-/** Returns all live values in order of actors, newest first, the anonymous ones last. */
-function values(set: DvvSet): Version[] {
-  return [...set.entries.flatMap(({ slots }) => slots.filter(isLive)), ...set.anonymous];
-}
-
 /** Returns the number of live values. */
 export function countLiveVersions(set: DvvSet): number {
   let count = set.anonymous.length;
@@ -364,11 +353,6 @@ export function lww(lessOrEqual: LessOrEqual, set: DvvSet): DvvSet {
   }
   const isAnonymous = winner !== undefined && winner.by === undefined;
   return { entries, anonymous: isAnonymous ? [winner.version] : NONE };
-}
-
-/** Replaces all values with the result of `resolve`, as an anonymous value. */
-export function reconcile(resolve: (versions: readonly Version[]) => Version, set: DvvSet): DvvSet {
-  return { entries: join(set), anonymous: [resolve(values(set))] };
 }
 
 /** Compares two sets by the events that each has seen, and those that each has seen overwritten. */

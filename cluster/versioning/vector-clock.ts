@@ -1,13 +1,7 @@
 // Compares and merges plain vector clocks, which count the events of each actor and hold no values.
 // Both functions walk the two clocks in step, in ascending order of actors.
 
-import {
-  type ClockEntry,
-  compareActors,
-  type Order,
-  toOrder,
-  type VectorClock,
-} from "./dvv-set.ts";
+import { compareActors, type Order, toOrder, type VectorClock } from "./dvv-set.ts";
 
 /**
  * Compares two clocks. They are concurrent if each has seen more events of some actor than the
@@ -30,20 +24,4 @@ export function compareClocks(a: VectorClock, b: VectorClock): Order {
     if (actorOrder >= 0) k++;
   }
   return toOrder(isAhead, isBehind);
-}
-
-/** Returns the clock that covers every event of either clock. */
-export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
-  const merged: ClockEntry[] = [];
-  let i = 0;
-  let k = 0;
-  while (i < a.length || k < b.length) {
-    const x = a[i];
-    const y = b[k];
-    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    merged.push(actorOrder < 0 ? x! : actorOrder > 0 ? y! : x!.counter >= y!.counter ? x! : y!);
-    if (actorOrder <= 0) i++;
-    if (actorOrder >= 0) k++;
-  }
-  return merged;
 }

@@ -555,6 +555,7 @@ export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
     path: "bench/measure/costs/tree-model.ts",
     reason: "its formulas are tested against a published example",
   },
+  { path: "cluster/repair/scrub.ts", reason: "a single round is tested without a node" },
   { path: "bench/cli/program.ts", reason: "tests run the command line in their own process" },
   {
     path: "cluster/repair/index/hash-trees.ts",

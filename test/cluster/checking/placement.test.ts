@@ -1,16 +1,10 @@
 // Tests the placement checker on valid rings, and on each kind of invalid ring. The properties P1
-// to P4 are defined in cluster/checking/placement.ts. `JudgedRing` and `JudgedList` are the
+// to P4 are defined in placement-checks.ts. `JudgedRing` and `JudgedList` are the
 // checker's inputs: a ring, and the preference list of one vnode.
 
 import { describe, expect, test } from "vitest";
-import {
-  checkAgreement,
-  checkLists,
-  checkMovement,
-  checkOwnership,
-  type JudgedList,
-  type JudgedRing,
-} from "../../../cluster/checking/placement.ts";
+import type { JudgedList, JudgedRing } from "../../../cluster/checking/placement.ts";
+import { checkAgreement, checkLists, checkMovement, checkOwnership } from "./placement-checks.ts";
 
 const NODES = ["a", "b", "c", "d"].map((id, i) => {
   return { id, capacity: 1, rack: i % 2 === 0 ? "left" : "right", dc: "x" };

@@ -4,7 +4,6 @@
 // few nodes for.
 
 import { describe, expect, test } from "vitest";
-import { checkLists, checkMovement, checkOwnership } from "../../../cluster/checking/placement.ts";
 import { encodeRing } from "../../../cluster/ring/encoding.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { PlacementRules, RingNode } from "../../../cluster/ring/nodes.ts";
@@ -12,6 +11,7 @@ import { plan } from "../../../cluster/ring/plan.ts";
 import { activeList, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import type { Ring } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
+import { checkLists, checkMovement, checkOwnership } from "../checking/placement-checks.ts";
 import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 30 : 6;

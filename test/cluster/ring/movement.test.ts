@@ -2,13 +2,13 @@
 // rings of five sizes, and single changes compared with the minimum that must move.
 
 import { describe, expect, test } from "vitest";
-import { checkMovement } from "../../../cluster/checking/placement.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { idealShare, movedShare, plan, type RingPlan } from "../../../cluster/ring/plan.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
 import { RIAK_MOVES, RIAK_STEPS } from "../../../scripts/riak-claim.ts";
 import { Random } from "../../../workloads/random.ts";
+import { checkMovement } from "../checking/placement-checks.ts";
 import { createRacks, createWeightedNodes, listOwners } from "./clusters.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];

@@ -3,13 +3,13 @@
 // weights and 8 for weights of 25 to 175 %, and s is 1.5 with racks, otherwise 1.
 
 import { describe, expect, test } from "vitest";
-import { checkLists, checkOwnership } from "../../../cluster/checking/placement.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { movedShare, plan } from "../../../cluster/ring/plan.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
 import { Random } from "../../../workloads/random.ts";
+import { checkLists, checkOwnership } from "../checking/placement-checks.ts";
 import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";

@@ -6,14 +6,13 @@ import { describe, expect, it } from "vitest";
 import {
   compareSets,
   countLiveVersions,
+  DvvEntry,
   type DvvSet,
   EMPTY_SET,
   event,
-  join,
   type LessOrEqual,
   last,
   lww,
-  reconcile,
   sync,
   update,
 } from "../../../cluster/versioning/dvv-set.ts";
@@ -25,6 +24,10 @@ import {
   toSetNotation,
   version,
 } from "./notation.ts";
+
+/** Returns the vector clock of a set, without its values. */
+const join = ({ entries }: DvvSet) =>
+  entries.map((entry) => new DvvEntry(entry, entry.counter, []));
 
 const byNumber: LessOrEqual = (a, _aBy, b) =>
   Number(decodeVersionText(a)) <= Number(decodeVersionText(b));
@@ -48,7 +51,7 @@ const X = set(
 const Y: DvvSet = { entries: X.entries, anonymous: [version("10"), version("0")] };
 
 describe("dotted version vector sets", () => {
-  it("join returns the version vector of a set", () => {
+  it("updates advance the version vector of a set", () => {
     const A = createClientWrite([], "v1");
     const A1 = updateEmpty(A, "a");
     const B1 = update(createClientWrite(join(A1), "v2"), A1, actor("b"));
@@ -181,26 +184,6 @@ describe("dotted version vector sets", () => {
       ],
       [],
     ]);
-  });
-
-  it("reconcile replaces all siblings with one anonymous value", () => {
-    const reconcileWith = (resolve: (numbers: number[]) => number, dvvSet: DvvSet) =>
-      toSetNotation(
-        reconcile(
-          (all) => version(String(resolve(all.map(decodeVersionText).map(Number)))),
-          dvvSet,
-        ),
-      );
-    const sum = (numbers: number[]) => numbers.reduce((a, b) => a + b, 0);
-    const entries = [
-      ["a", 4, []],
-      ["b", 1, []],
-      ["c", 1, []],
-    ];
-    expect(reconcileWith(sum, X)).toEqual([entries, ["10"]]);
-    expect(reconcileWith(sum, Y)).toEqual([entries, ["20"]]);
-    expect(reconcileWith((numbers) => Math.min(...numbers), X)).toEqual([entries, ["2"]]);
-    expect(reconcileWith((numbers) => Math.min(...numbers), Y)).toEqual([entries, ["0"]]);
   });
 
   it("compareSets orders a set before another only if it is strictly older", () => {
