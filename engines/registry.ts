@@ -114,11 +114,6 @@ export function isNativeEngine(name: string): boolean {
   return isDriverEngine(name) || ["leveldb", "rocksdb", "lmdb", "sqlite"].includes(name);
 }
 
-/** Whether the engine may change the pages of a mapped file in place, as LMDB does. */
-export function mayWriteInMap(name: string): boolean {
-  return name.startsWith("lmdb") || !isBuiltInEngine(name);
-}
-
 /** Whether the name or path is that of a driver. */
 export function isDriverEngine(name: string): boolean {
   return isCatalogDriver(name) || isLibrary(name);

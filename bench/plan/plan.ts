@@ -66,13 +66,16 @@ export function planRepeats(
     runCount += runs.length * repeat;
     return runCount - runs.length * repeat;
   });
+  // Verdicts pair the trials with the same workload, so these run one after the other.
+  const byWorkload = Map.groupBy(configurations.entries(), ([, { runs }]) => {
+    return JSON.stringify(runs[0]!.workload);
+  });
+  const rivals = [...byWorkload.values()];
   const trials: ExperimentTrial[] = [];
   const repeatMax = configurations.reduce((max, { repeat }) => Math.max(max, repeat), 0);
   for (let repeat = 1; repeat <= repeatMax; repeat++) {
-    for (const [at, configuration] of orderRepeat([...configurations.entries()], {
-      seed,
-      repeat,
-    })) {
+    const rotate = <T>(items: readonly T[]) => orderRepeat(items, { seed, repeat });
+    for (const [at, configuration] of rotate(rivals).flatMap(rotate)) {
       if (repeat > configuration.repeat) continue;
       // Rows are sorted by index, which keeps the repeats of each workload together.
       const getIndex = (i: number) => firstIndexes[at]! + i * configuration.repeat + repeat - 1;

@@ -10,9 +10,8 @@
 //     other benchmarks.
 //  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
 //     slower before the filter was applied, and has not regressed, run a round without the filter.
-//  4. Start again with versions that alternate run by run, as soon as several runs have
-//     contradicted their time slices. Do so too if nothing has regressed in the slices, but head
-//     was worse in its stretches without a pause.
+//  4. Start again with versions that alternate run by run, if time slices have favoured the version
+//     in whose favour the verdict is.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
@@ -73,21 +72,11 @@ export async function runAbTest(options: AbTestOptions): Promise<GateEvaluation 
 
 async function runWithFallback(options: AbTestOptions): Promise<GateEvaluation | undefined> {
   const { fallback, rules } = options;
-  if (fallback === undefined) return new AbTest(options).run();
-  // A contradiction ends the test like an interrupt.
-  const measure: MeasurePair = async (...step) => {
-    if (findContradiction(fallback.rows)) return undefined;
-    const pair = await options.measure(...step);
-    // Wrong work fails the gate at any speed, and might not happen again.
-    const isWrong = pair?.head.metrics.some(({ wrongWork }) => wrongWork !== undefined);
-    return findContradiction(fallback.rows) && !isWrong ? undefined : pair;
-  };
-  const sliced = await new AbTest({ ...options, measure }).run();
-  if (sliced?.metrics.some(({ head }) => head.wrongWork)) return sliced;
-  const hasNoRegression = sliced !== undefined && sliced.verdict !== "regressed";
-  const reason =
-    findContradiction(fallback.rows) ??
-    (hasNoRegression ? findFavouredHead(fallback.rows, rules.minChange) : undefined);
+  const sliced = await new AbTest(options).run();
+  // Wrong work fails the gate at any speed, and might not happen again.
+  if (!fallback || !sliced || sliced.metrics.some(({ head }) => head.wrongWork)) return sliced;
+  const side = sliced.verdict === "regressed" ? "base" : "head";
+  const reason = describeFavour(fallback.rows, side, rules.minChange);
   if (reason === undefined) return sliced;
   options.onFallback?.(reason);
   const { isPaired: _, ...unpaired } = rules;
@@ -95,35 +84,16 @@ async function runWithFallback(options: AbTestOptions): Promise<GateEvaluation |
   return again && { ...again, notes: [`measured again run by run: ${reason}`, ...again.notes] };
 }
 
-/**
- * Noise contradicts the slices of a few runs in a hundred, and a gate may have hundreds. A limiter
- * or a timer does so in most runs of a benchmark.
- */
-const CONTRADICTIONS_MIN = { count: 3, fraction: 1 / 3 };
-
-/** Describes a benchmark whose runs have repeatedly contradicted their slices. */
-function findContradiction(rows: PairedRows): string | undefined {
-  for (const [side, own] of Object.entries(rows)) {
-    const benchmarks = Map.groupBy<string, Row>(own, (row) => `${row.engine} ${row.benchmark}`);
-    for (const [name, runs] of benchmarks) {
-      const { length } = runs.filter(({ slices }) => slices?.contradicted);
-      if (length >= Math.max(CONTRADICTIONS_MIN.count, CONTRADICTIONS_MIN.fraction * runs.length))
-        return `time slices changed the rate of ${side} in ${name}`;
-    }
-  }
-  return undefined;
-}
-
-/** Describes a benchmark in which head is worse without a pause than the slices have shown. */
-function findFavouredHead({ base, head }: PairedRows, margin: number): string | undefined {
+/** Describes a benchmark in which a version is worse without a pause than the slices have shown. */
+function describeFavour(rows: PairedRows, side: Side, margin: number): string | undefined {
   const name = ({ engine, benchmark }: Row) => `${engine} ${benchmark}`;
-  const names = new Set(head.filter(({ slices }) => slices).map(name));
+  const names = new Set(rows.head.filter(({ slices }) => slices).map(name));
   const found = [...names].find((wanted) => {
-    const select = (rows: readonly Row[]) => rows.filter((row) => name(row) === wanted);
-    const errorRate = LIKELY_ALPHA / names.size;
-    return isFavoured(select(head), select(base), { margin, errorRate });
+    const select = (from: Side) => rows[from].filter((row) => name(row) === wanted);
+    const evidence = { margin, errorRate: LIKELY_ALPHA / names.size };
+    return isFavoured(select(side), select(side === "head" ? "base" : "head"), evidence);
   });
-  return found && `time slices favoured head in ${found}`;
+  return found && `time slices favoured ${side} in ${found}`;
 }
 
 class AbTest {

@@ -192,7 +192,7 @@ async function describePlan(
   const enginesMs = sum(comparisons, ({ settings: { workloads, shape } }) => {
     const parts = sum(workloads, ({ name }) => shape.factors?.[name] ?? 1);
     const warmupSeconds = workloads.length * shape.warmupSeconds;
-    const trialMs = estimateTrialMs({ warmupSeconds, seconds: parts * shape.seconds }, engines);
+    const trialMs = estimateTrialMs({ warmupSeconds, seconds: parts * shape.seconds });
     const loadsMs = estimateAllLoadsMs(estimateLoadMs(workloads[0]!), trialMs);
     return engines.length * loadsMs + estimateRoundsMs(seconds, engines.length * trialMs);
   });

@@ -24,13 +24,12 @@ import { measureInCalls } from "../../measure/calls.ts";
 import { loadInBatches } from "../../measure/load.ts";
 import { type RunOptions, runPhase } from "../../measure/phase.ts";
 import type { Progress } from "../../measure/progress.ts";
-import { countRowOperations, countWrites } from "../../measure/result.ts";
+import { countRowOperations } from "../../measure/result.ts";
 import {
   type MeasuredOutcome,
   makeWorkload,
   type SharedWorkload,
 } from "../../measure/shared-workload.ts";
-import { isWritingMuch } from "../../measure/steadiness/warmup.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
 import { throttleToCompactions } from "../../measure/without-debt.ts";
 import { withLaterSeed } from "../../plan/later-seeds.ts";
@@ -70,8 +69,6 @@ export interface StoreState {
   readonly space: SpaceCheck;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
-  /** Whether the last run has written enough to count as a warm-up for writes. */
-  wasWriting?: boolean;
 }
 
 export function createStoreState(
@@ -206,8 +203,7 @@ export class Execution {
     progress.begin(this.#label, true);
     let statsBefore: EngineStats = {};
     const parts = { workload: this.#workload, store, observer: this.#observer, isFirst };
-    const followsWrites = this.#storeState.wasWriting;
-    const measurement = new Measurement(this.#run, { ...parts, followsWrites });
+    const measurement = new Measurement(this.#run, parts);
     const measure: Measure = (settings) => this.#measure(sampled, settings);
     const measured = { target: this.#target, store, warmUp: () => measurement.warmUp(measure) };
     const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
@@ -218,7 +214,6 @@ export class Execution {
       });
     });
     this.failure = outcome.failure;
-    this.#storeState.wasWriting = isWritingMuch(countWrites(outcome), outcome.operations);
     this.#target.exited?.throwIfAborted();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());

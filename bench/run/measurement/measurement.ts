@@ -1,13 +1,12 @@
 // Warms up a run, measures it, and charges it for the work that it has postponed.
 //
-//  1. A warm-up that is limited by time is a phase of its own. On an aged store it ends as soon as
-//     the rate is steady (measure/steadiness/warmup.ts).
+//  1. A warm-up that is limited by time is a phase of its own. On an aged store it may end as
+//     soon as the rate is steady (measure/steadiness/warmup.ts).
 //  2. The measurement follows without a wait for compactions, so they overlap it as in real use.
 //  3. The run is charged for the backlog that it has added, but not for one that any run ends with,
 //     however long it is.
 
 import type { Engine } from "../../../engines/engine.ts";
-import { isNativeEngine, mayWriteInMap } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { chargePostponedWork } from "../../measure/costs/postponed-work.ts";
@@ -32,7 +31,6 @@ interface MeasurementParts {
   readonly observer: Pick<RunObserver, "interleave" | "watch" | "settle">;
   /** Whether this is the first run of its process. */
   readonly isFirst: boolean;
-  readonly followsWrites?: boolean | undefined;
 }
 
 export class Measurement {
@@ -72,7 +70,7 @@ export class Measurement {
   }
 
   async warmUp(measurePhase: Measure): Promise<void> {
-    const { workload, clients, isAged } = this.#run;
+    const { workload, clients, offer, isAged } = this.#run;
     const { warmupSeconds: maxSeconds = 0, warmupOperations } = workload;
     if (maxSeconds === 0 || (warmupOperations === 0 && !isAged)) return;
     // The measured phase keeps these clients, so that it does not repeat their operations.
@@ -85,7 +83,9 @@ export class Measurement {
       this.#warmupWrites += countWrites(outcome);
       ms += outcome.elapsedNs / 1e6;
     };
-    const check = this.#createWarmupCheck(1e9 * maxSeconds);
+    // At a fixed rate, the rate is steady long before the latencies are.
+    const mayEndEarly = isAged && offer.kind === "closed" && this.#hasOneGenerator;
+    const check = mayEndEarly ? new WarmupCheck(this.#parts.isFirst) : undefined;
     // V8 discards code that was compiled for a single phase, or before any phase had ended.
     if (isAged) await measure({ maxSeconds: FIRST_PHASE_NS / 1e9, heartbeatNs: FIRST_PHASE_NS });
     const onHeartbeat: PhaseSettings["onHeartbeat"] = (counts) => {
@@ -94,21 +94,6 @@ export class Measurement {
     };
     await measure({ maxSeconds, ...(check && { heartbeatNs: HEARTBEAT_NS.warmup, onHeartbeat }) });
     this.fields.timedWarmup = { ms, ...(check?.isLongEnough && { steady: check.wasSteady }) };
-  }
-
-  /** Returns undefined if the warm-up takes all of its time. */
-  #createWarmupCheck(limitNs: number): WarmupCheck | undefined {
-    const { workload, offer, engine, cacheBytes, isAged } = this.#run;
-    // At a fixed rate, the rate is steady long before the latencies are.
-    if (!isAged || offer.kind === "open" || !this.#hasOneGenerator) return undefined;
-    return new WarmupCheck({
-      records: workload.records,
-      cachedRecords: cacheBytes / workload.valueBytes,
-      limitNs,
-      isNewProcess: this.#parts.isFirst,
-      isNative: isNativeEngine(engine),
-      isWarmForWrites: this.#parts.followsWrites === true && !mayWriteInMap(engine),
-    });
   }
 
   /** @param onWarmedUp called when a warm-up within the measured phase has ended */

@@ -3,8 +3,7 @@
 // estimate ignores the background work of large stores, so it is corrected while the plan runs
 // (remaining-time.ts).
 
-import { isBuiltInEngine, isNativeEngine } from "../../../engines/registry.ts";
-import { mean } from "../../../reports/analysis/statistics/noise.ts";
+import { isBuiltInEngine } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { findAgeingPhase, IDLE_SECONDS } from "../../../workloads/ageing/phases.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
@@ -79,7 +78,7 @@ export function estimatePhases(
   if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
   if (run.isAged) {
     const { warmupSeconds = 0, seconds = 0 } = workload;
-    const measureMs = estimateTrialMs({ warmupSeconds, seconds }, [run]);
+    const measureMs = estimateTrialMs({ warmupSeconds, seconds });
     return { loadMs: isLoaded ? 0 : estimateLoadMs(workload), measureMs };
   }
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
@@ -121,18 +120,10 @@ function estimateAgeingMs({ name, seconds = 1 }: RunWorkload): number {
 
 /** The time for a new process to start, to open an aged store, and to sync it at the end. */
 const OPENING_MS = 700;
-/** The warm-up of a native engine usually ends after this part of its limit. */
-const NATIVE_WARMUP_FRACTION = 1 / 3;
 
-/** Estimates the mean duration of one trial of these engines on their aged stores. */
-export function estimateTrialMs(
-  { warmupSeconds, seconds }: TrialShape,
-  engines: readonly { readonly engine: string }[],
-): number {
-  const fractions = engines.map(({ engine }) =>
-    isNativeEngine(engine) ? NATIVE_WARMUP_FRACTION : 1,
-  );
-  return OPENING_MS + 1000 * (warmupSeconds * (mean(fractions) || 1) + seconds);
+/** Estimates the duration of one trial on an aged store. */
+export function estimateTrialMs({ warmupSeconds, seconds }: TrialShape): number {
+  return OPENING_MS + 1000 * (warmupSeconds + seconds);
 }
 
 /** Estimates the time in which a process of its own loads an aged store. */

@@ -11,9 +11,6 @@ export const slicesSchema = z.object({
   unpausedOpsPerSec: z.number().optional(),
   /** In `choose` and `start` of earlier releases: the rate at the end of the warm-up. */
   warmupOpsPerSec: z.number().optional(),
-  /**
-   * Set if the stretches contradicted the slices. `gate ab` discards such a row. In a stored result
-   * of an earlier release, the row has been measured again without slices.
-   */
+  /** Set if an earlier release measured the row again without slices, which were contradicted. */
   contradicted: z.literal(true).optional(),
 });

@@ -40,7 +40,6 @@ export function listChoiceNotes(result: Result): Note[] {
     const calls = (loop.ratePerSec * elapsedNs) / 1e9 / (keysPerCall?.expected ?? 1);
     return calls < 0.9 * P99_CALLS_MIN;
   });
-  const isUnsliced = result.rows.some(({ slices }) => slices?.contradicted);
   return [
     // The answer of `--try` says why each profile was ruled out.
     ...(isTuning ? [] : describeExclusions(rows)),
@@ -60,7 +59,7 @@ export function listChoiceNotes(result: Result): Note[] {
     ...create("workload", isTuning ? [] : choices.flatMap(({ rows }) => describeTraceShares(rows))),
     ...create("unsteady", describeUnsteady(choices)),
     ...create("short-run", [hasFewCalls && FEW_CALLS]),
-    ...create("short-run", [isUnsliced && NO_SLICES, unconfirmed && NO_SUSTAINED_RUN]),
+    ...create("short-run", [unconfirmed && NO_SUSTAINED_RUN]),
     ...create("scope", describeEngines(rows, describeBacklog)),
     // The name of the `memory` engine wrongly suggests that it persists nothing.
     ...create("scope", [isMemory && "memory also persists its data; all keys stay in RAM."]),
@@ -70,10 +69,6 @@ export function listChoiceNotes(result: Result): Note[] {
 }
 
 const FEW_CALLS = "The trials had too few calls for a reliable p99; raise --seconds.";
-
-const NO_SLICES =
-  "Time slices changed an engine's rate, as they do with a rate limiter or a timer; " +
-  "only what was measured without a pause counts, which is less precise.";
 
 const NO_SUSTAINED_RUN =
   "The trials were too short to show a late slowdown; " +

@@ -67,7 +67,7 @@ describe("engines", () => {
   });
 
   test("rows follow the order of --engines, regardless of which engine ran first", async () => {
-    const args = ["--engines", "memory,null", "--benchmarks", "readseq,fillseq", "--seed", "2"];
+    const args = ["--engines", "memory,null", "--benchmarks", "readseq,fillseq", "--seed", "1"];
     const extraArgs = ["--records", "200", "--repeat", "2", "--json", "--dir", dir];
     const { out, err } = await inProcessCli("engines", ...args, ...extraArgs);
     const { rows, config } = resultSchema.parse(JSON.parse(out));

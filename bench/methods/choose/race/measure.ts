@@ -15,7 +15,7 @@ const READING = { min: 0.2, max: 2, fraction: 1 / 2 / READING_ROUNDS_PLANNED };
 const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
 /** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
-const WRITING_WARMUP = { min: 1, max: 4, fraction: 1 / 40 };
+const WRITING_WARMUP = { min: 1, max: 4, fraction: 1 / 60 };
 /** A very short command cannot afford even the minimum. */
 const AFFORDABLE_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
 const FIXED_RATE = { warmupSeconds: 0.5, seconds: 2 };

@@ -4,12 +4,11 @@
 //     engine stops running each workload in which it is beaten or ruled out, and all stop one that
 //     is decided.
 //  2. A stage of the race ends when every workload is decided, or its time is up.
-//  3. The leader is confirmed, and the runner-up if it is near, if the command has sustained runs.
+//  3. The leader is confirmed, and a runner-up that it has not beaten, by a sustained run.
 //  4. If an engine that beat others was ruled out in step 1 or 3, those come back, and get a
 //     further stage.
 
 import { listScratchOnly } from "../../../../reports/analysis/choice/rivals.ts";
-import { CHOICE_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import type { Look } from "../../../../reports/analysis/statistics/race.ts";
 import { joinWithConjunction } from "../../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../../reports/model/choice.ts";
@@ -37,9 +36,6 @@ export interface RaceOutcome extends Pick<Measured, "isShortened"> {
   /** The duration of a trial with so much time that it is as long as it may be. */
   readonly trialSeconds: number;
 }
-
-/** A steady engine below this part of the leader's rate can win only if the leader falls back. */
-const NEAR_FRACTION = 1 / 2;
 
 /** Loads the engines and runs the race. The samples are added to the records of `run`. */
 export async function raceEngines(run: SideBySide, options: RaceOptions): Promise<RaceOutcome> {
@@ -128,22 +124,10 @@ class EngineRace {
     const choice = buildChoice(records, { ...asked[0]!, looks: this.looks });
     const isFirst = records.every((record) => record.sustained === undefined);
     const leaders = selectLeaders(records, choice);
-    const findRow = ({ engine }: EngineRecord) => {
-      return choice.rows.find((row) => row.engine === engine.name)!;
-    };
-    const mayCatchUp = (record: EngineRecord) => {
-      const rows = record.starts.flatMap((trial) => [...trial.rows.values()]);
-      const isErratic = findRow(record).unsteady?.includes("rate");
-      const bestRate = Math.max(...rows.map((row) => CHOICE_OPS_PER_SEC.read(row) ?? 0));
-      return isErratic || bestRate >= NEAR_FRACTION * findRow(leaders[0]!).opsPerSec!;
-    };
     // If the leader's run was cut, nothing shows that it does not fall back.
     const isCut = leaders[0]?.sustained?.isCut === true && !leaders[0].sustained.sample;
-    const due = leaders.filter((record) => {
-      const isNear = isFirst && mayCatchUp(record);
-      return (
-        !record.sustained && (isNear || isCut || choice.candidates!.includes(record.engine.name))
-      );
+    const due = leaders.filter(({ engine, sustained: run }) => {
+      return !run && (isCut || choice.candidates!.includes(engine.name));
     });
     if (due.length === 0) return false;
     const seconds = (sustained.seconds * due.length) / (isFirst ? leaders.length : LEADERS_MAX);

@@ -205,8 +205,7 @@ export class SideBySide {
   async sustain(leaders: readonly EngineRecord[], seconds: number, reservedMs = 0): Promise<void> {
     const { scheduler, session, shape } = this.#options;
     const wanted = seconds / leaders.length;
-    const engines = leaders.map(({ engine }) => engine);
-    const overheadMs = estimateTrialMs({ ...shape, seconds: 0 }, engines) + SUSTAINED_SETTLING_MS;
+    const overheadMs = estimateTrialMs({ ...shape, seconds: 0 }) + SUSTAINED_SETTLING_MS;
     let length = wanted;
     this.#rounds++;
     for (const [i, record] of leaders.entries()) {
@@ -257,7 +256,7 @@ export class SideBySide {
     const racing = this.#listRacing(this.records);
     const overheadsMs = racing.map((record) => {
       const warmupSeconds = this.#countWorkloads(record) * shape.warmupSeconds;
-      return estimateTrialMs({ warmupSeconds, seconds: 0 }, [record.engine]);
+      return estimateTrialMs({ warmupSeconds, seconds: 0 });
     });
     const reloaded = racing.filter((record) => this.#rounds > 0 && this.#getsNewStore(record));
     const loadsMs = reloaded.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP);

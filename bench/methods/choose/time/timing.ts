@@ -155,7 +155,7 @@ export function estimateStoreTrialMs(
 ): number {
   const { traffic, dataBytes } = question;
   const extraMs = dataBytes / REOPENED_BYTES_PER_MS + (traffic.isWriting ? SETTLING_MS : 0);
-  return estimateTrialMs(shape, question.engines) + extraMs;
+  return estimateTrialMs(shape) + extraMs;
 }
 
 /** The time of a race allows this many engines to remain until its last round. */
@@ -208,8 +208,7 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
   const proofStores = countProofStores(question);
   const overheadMs =
     (isTunedRace(question) ? proofStores : runs) *
-    (estimateTrialMs({ ...chooseQuestionShape(question), seconds: 0 }, engines) +
-      SUSTAINED_SETTLING_MS);
+    (estimateTrialMs({ ...chooseQuestionShape(question), seconds: 0 }) + SUSTAINED_SETTLING_MS);
   const loadMs = estimateLoadMs(workload);
   const trialMs = estimateStoreTrialMs(question);
   const local = engines.filter(isLocal).length;

@@ -1,6 +1,6 @@
 // Finds out whether time slices favour one version. They may cost both a little, but a version that
-// gains more from its pauses than the other could hide a regression. The stretches without a pause
-// of a single run are too short to show that, so all runs are compared together.
+// gains more from its pauses than the other could hide a regression, or feign one. The stretches
+// without a pause of a single run are too short to show that, so all runs are compared together.
 
 import { type CompareOptions, compare } from "../../../../reports/analysis/statistics/compare.ts";
 import { poolNoise, type Samples } from "../../../../reports/analysis/statistics/noise.ts";
@@ -21,7 +21,9 @@ export function isFavoured(
 /** Returns the rate in slices over the rate without a pause, by round. */
 function readGains(rows: readonly Row[]): Samples {
   const gains = rows.flatMap(({ run, slices }) => {
-    const { slicedOpsPerSec: sliced, unpausedOpsPerSec: unpaused } = slices ?? {};
+    const { slicedOpsPerSec: sliced, unpausedOpsPerSec: unpaused, contradicted } = slices ?? {};
+    // An earlier release has measured such a run again without slices.
+    if (contradicted) return { run, gain: 1 };
     return sliced && unpaused ? { run, gain: sliced / unpaused } : [];
   });
   const rounds = [...Map.groupBy(gains, ({ run }) => run)];

@@ -4,7 +4,7 @@
 //  1. The first slice ends when the measured part begins, so that both versions have loaded their
 //     records before either is measured.
 //  2. Later slices are short, because the speed of a machine varies within a tenth of a second.
-//  3. A run skips the pauses that its check forbids (unpaused-check.ts).
+//  3. A run also has stretches without a pause (stretches.ts).
 
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import type { Pacer, StartPacer, Step } from "../../../measure/pacer.ts";
@@ -15,7 +15,7 @@ import type { SliceGrant } from "../../../system/gate-link.ts";
 import { readProcFile } from "../../../system/process/process-tree.ts";
 import { PausableTime, StoppableClock } from "./pausable-time.ts";
 import { findCore, moveToCore } from "./same-core.ts";
-import { type Counts, UnpausedCheck } from "./unpaused-check.ts";
+import { type Counts, Stretches } from "./stretches.ts";
 
 /**
  * Shorter slices are more precise, but each costs an engine with background threads about 5 ms. A
@@ -28,7 +28,7 @@ const DIRTY_NS_MAX = 20e9;
 /** The measured part of a run. */
 interface SlicedPart {
   readonly readCounts: () => Counts;
-  readonly check: UnpausedCheck;
+  readonly stretches: Stretches;
   readonly sliceNs: number;
 }
 
@@ -74,18 +74,19 @@ class Slicer implements Pacer {
   readonly interleave: Pacer["interleave"] = async (measure, { length, isWriting }) => {
     await this.#pause(() => this.#syncIfDue());
     await new Promise<void>((resolve) => this.time.nextTurn(resolve));
-    const check = new UnpausedCheck(length);
+    const stretches = new Stretches(length);
     this.#sliceCount = 0;
     const outcome = await measure((countOperations) => {
       const startNs = this.time.now();
       const readCounts = () => ({ operations: countOperations(), ns: this.time.now() - startNs });
-      this.#part = { readCounts, check, sliceNs: SLICE_NS[isWriting ? "writing" : "reading"] };
+      this.#part = { readCounts, stretches, sliceNs: SLICE_NS[isWriting ? "writing" : "reading"] };
       this.#beginSlice(this.#part);
     });
     this.#part = undefined;
     this.#startClock();
     const count = this.#sliceCount;
-    const rates = count > 1 && check.end({ ns: outcome.elapsedNs, operations: outcome.operations });
+    const rates =
+      count > 1 && stretches.end({ ns: outcome.elapsedNs, operations: outcome.operations });
     return { outcome, ...(rates && { slices: { count, dropped: 0, ...rates } }) };
   };
 
@@ -112,11 +113,11 @@ class Slicer implements Pacer {
   }
 
   #scheduleEnd(part: SlicedPart): void {
-    const { check, readCounts, sliceNs } = part;
+    const { stretches, readCounts, sliceNs } = part;
     this.#cancel = systemTimer.after(sliceNs, () => {
-      if (!check.mayPause(readCounts())) return this.#scheduleEnd(part);
+      if (!stretches.mayPause(readCounts())) return this.#scheduleEnd(part);
       void this.#pause(() => {
-        check.onPause(readCounts());
+        stretches.onPause(readCounts());
         this.#syncIfDue();
       });
     });

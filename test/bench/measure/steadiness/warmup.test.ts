@@ -1,23 +1,9 @@
 import { expect, test } from "vitest";
 import { WarmupCheck } from "../../../../bench/measure/steadiness/warmup.ts";
 
-const RECORDS = 1000;
-
 /** Returns the number of windows after which the warm-up ends; undefined if it never does. */
-function countWindows(
-  rates: readonly number[],
-  writeFraction = 0,
-  isNewProcess = false,
-  plan = {},
-) {
-  const check = new WarmupCheck({
-    records: RECORDS,
-    cachedRecords: 0,
-    limitNs: 6e9,
-    isNewProcess,
-    isNative: false,
-    ...plan,
-  });
+function countWindows(rates: readonly number[], writeFraction = 0, isNewProcess = false) {
+  const check = new WarmupCheck(isNewProcess);
   let operations = 0;
   const end = [0, ...rates].findIndex((rate, window) => {
     operations += rate;
@@ -47,38 +33,7 @@ test("noise is no trend", () => {
   expect(countWindows([100, 140, 80, 130, 70, 120, 90]).windows).toBeDefined();
 });
 
-test("writes go on until they have overwritten the store four times, unless they are rare", () => {
-  expect(countWindows(repeat(200, 60), 0.5).windows).toBe(40);
-  expect(countWindows(repeat(200, 10), 0.5)).toEqual({ windows: undefined, wasSteady: true });
-  expect(countWindows(repeat(200, 40), 0.05).windows).toBe(5);
-});
-
-test("a run that follows one with many writes waits only for a steady rate", () => {
-  expect(countWindows(repeat(200, 60), 0.5, false, { isWarmForWrites: true }).windows).toBe(5);
-});
-
-test("writes that could not overwrite the store once in the time are not waited for", () => {
-  expect(countWindows(repeat(30, 60), 0.5).windows).toBe(5);
-  expect(countWindows(repeat(40, 60), 0.5).windows).toBeUndefined();
-});
-
-test("writes that can cycle the write buffers in the time are waited for", () => {
-  const plan = { cachedRecords: 300 };
-  expect(countWindows(repeat(30, 60), 0.5, false, plan).windows).toBe(20);
-  expect(countWindows(repeat(4, 60), 0.5, false, plan).windows).toBe(5);
-});
-
-test("a native engine needs no time for the compiler", () => {
-  expect(countWindows(repeat(5000, 60), 0.5, true, { isNative: true }).windows).toBe(10);
-});
-
-test("a short warm-up does not wait for the compiler until its very end", () => {
-  const { wasSteady } = countWindows(repeat(5000, 15), 0.5, true, { limitNs: 1.5e9 });
-  expect(wasSteady).toBe(true);
-});
-
-test("a new process that writes is not warm before 3.5 s", () => {
-  expect(countWindows(repeat(5000, 60), 0.5, true).windows).toBe(35);
-  expect(countWindows(repeat(5000, 30), 0.5, true).wasSteady).toBe(false);
-  expect(countWindows(repeat(5000, 60), 0, true).windows).toBe(10);
+test("a warm-up that writes goes on at a steady rate, unless its writes are rare", () => {
+  expect(countWindows(repeat(5000, 60), 0.5)).toEqual({ windows: undefined, wasSteady: true });
+  expect(countWindows(repeat(5000, 60), 0.05).windows).toBe(5);
 });

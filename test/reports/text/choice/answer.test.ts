@@ -191,7 +191,7 @@ test("a note states the allowance for stores only if trials shared one", () => {
     return listNoteTexts([makeResult([], { choices: { mix: choice } })]).join(" ");
   };
   expect(readNotes([1, 3])).toContain(
-    "loaded 2 times, so the verdicts allow for 10 % of difference between one load and another.",
+    "loaded or overwritten 2 times, so the verdicts allow for 10 % of difference between one load",
   );
   expect(readNotes([1, 2, 3])).not.toContain("loaded");
 });

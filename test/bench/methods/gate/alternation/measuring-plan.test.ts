@@ -48,15 +48,17 @@ async function runGate(base: Version, head: Version, metrics = "opsPerSec") {
   return { exit, err, evaluation: JSON.parse(out), headRuns: log.trim().split("\n") };
 }
 
-test("three contradicted runs end the slices, and their rates count for nothing", async () => {
-  const contradicted = { opsPerSec: 3000, slices: { ...SLICES, contradicted: true as const } };
-  const { exit, err, evaluation, headRuns } = await runGate(
-    { sliced: contradicted, whole: {} },
-    STEADY,
-  );
+test.each([
+  ["base", "regression", 3000, 1000],
+  ["head", "gain", 1000, 3000],
+])("slices that favour %s do not show a %s", async (side, _, ...rates) => {
+  const [base, head] = rates.map((opsPerSec) => {
+    const slices = { ...SLICES, slicedOpsPerSec: opsPerSec, unpausedOpsPerSec: 1000 };
+    return { sliced: { opsPerSec, slices }, whole: {} };
+  });
+  const { exit, err, evaluation } = await runGate(base!, head!);
   expect([exit, evaluation.verdict], err).toEqual([0, "unchanged"]);
-  expect(headRuns.lastIndexOf("sliced")).toBe(2);
-  expect(err).toContain("now alternate run by run: time slices changed the rate of base in");
+  expect(err).toContain(`now alternate run by run: time slices favoured ${side} in`);
 });
 
 test.each([
