@@ -160,12 +160,18 @@ function planRehearsal(
     return runs.flatMap((run) => planReplayRehearsal(run, timedTrace));
   }
   if (first.cold) return runs.map(planColdRehearsal);
+  if (runs.every(hasLongWarmup)) return [];
   // Most benchmarks of db_bench change the store, and so cannot have a warm-up on it.
   const isWanted = isDbBenchRun(first) || ("rehearsal" in warmup && warmup.rehearsal === "always");
   if (!isWanted || !isEngine || runs.some(({ workload }) => workload.trace !== undefined))
     return [];
   const operations = Math.max(...runs.map(({ workload }) => workload.warmupOperations));
   return operations === 0 ? [] : runs.map((run) => shrink(run, operations));
+}
+
+/** Such a warm-up compiles the code on the measured store itself. */
+function hasLongWarmup(run: PlannedRun): boolean {
+  return !isDbBenchRun(run) && (run.workload.warmupSeconds ?? 0) >= REHEARSAL_SECONDS_MAX;
 }
 
 /** Returns the trial of a run that has been planned by itself. */

@@ -41,7 +41,7 @@ import {
   planFirstRound,
 } from "../choose/questions/experiment.ts";
 import { findInstalled, type InstalledEngines } from "../choose/questions/installed.ts";
-import { estimateAllLoadsMs, estimateRoundsMs } from "../choose/race/rounds.ts";
+import { estimateRoundsMs } from "../choose/race/rounds.ts";
 import { measureSweep, requestTrials, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,
@@ -193,8 +193,8 @@ async function describePlan(
     const parts = sum(workloads, ({ name }) => shape.factors?.[name] ?? 1);
     const warmupSeconds = workloads.length * shape.warmupSeconds;
     const trialMs = estimateTrialMs({ warmupSeconds, seconds: parts * shape.seconds });
-    const loadsMs = estimateAllLoadsMs(estimateLoadMs(workloads[0]!), trialMs);
-    return engines.length * loadsMs + estimateRoundsMs(seconds, engines.length * trialMs);
+    const loadMs = estimateLoadMs(workloads[0]!);
+    return engines.length * loadMs + estimateRoundsMs(seconds, engines.length * trialMs);
   });
   const { workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);

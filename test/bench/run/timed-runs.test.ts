@@ -74,6 +74,11 @@ test.each([
   expect(rehearsal![0]!.workload.operations).toBe(operations);
 });
 
+test("a timed warm-up makes the rehearsal needless", async () => {
+  const { trials } = await measure(`${ENGINES} --records 50 --workload workloada --warmup-time 1s`);
+  expect(trials.at(-1)!.rehearsal).toEqual([]);
+});
+
 test.each([
   [{}, 20_000],
   [{ load: { rate: 500 } }, 50],

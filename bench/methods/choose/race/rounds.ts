@@ -23,11 +23,6 @@ export const SUSTAINED_SETTLING_MS = 1500;
 /** Later loads have compiled code. */
 export const RELOAD_SPEEDUP = 2;
 
-/** Estimates the loads of one engine in all rounds. Only cheap ones are repeated. */
-export function estimateAllLoadsMs(loadMs: number, trialMs: number): number {
-  return loadMs * (loadMs > trialMs ? 1 : 1 + (ROUNDS_MIN - 1) / RELOAD_SPEEDUP);
-}
-
 /** Estimates the rounds that fit into the time, but at least `roundsMin` of them. */
 export function estimateRoundsMs(seconds: number, roundMs: number, roundsMin = ROUNDS_MIN): number {
   return roundMs && roundMs * Math.max(roundsMin, Math.floor((1000 * seconds) / roundMs));

@@ -13,9 +13,9 @@ import { getFixedRate } from "../questions/questions.ts";
 import { estimateNeededMs } from "../race/deadline.ts";
 import { CURVE_ROUNDS, chooseShape, chooseShortestShape } from "../race/measure.ts";
 import {
-  estimateAllLoadsMs,
   estimateRoundsMs,
   READING_ROUNDS_PLANNED,
+  RELOAD_SPEEDUP,
   ROUNDS_MIN,
   ROUNDS_PLANNED,
   SUSTAINED_SETTLING_MS,
@@ -211,6 +211,8 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
     (estimateTrialMs({ ...chooseQuestionShape(question), seconds: 0 }) + SUSTAINED_SETTLING_MS);
   const loadMs = estimateLoadMs(workload);
   const trialMs = estimateStoreTrialMs(question);
+  const isReloaded = !question.traffic.isWriting && loadMs <= trialMs;
+  const loads = isReloaded ? 1 + (ROUNDS_MIN - 1) / RELOAD_SPEEDUP : 1;
   const local = engines.filter(isLocal).length;
   const shortestMs = estimateStoreTrialMs(
     question,
@@ -226,7 +228,7 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
     isTunedRace(question) ? ROUNDS_PLANNED : proofRounds,
   );
   return {
-    loadMs: countLoads(question) * estimateAllLoadsMs(loadMs, trialMs),
+    loadMs: countLoads(question) * loadMs * loads,
     trialsMs: profiles
       ? estimateRoundsMs(screeningSeconds, screeningRoundMs)
       : planRace(question).trialsMs,

@@ -56,8 +56,8 @@ test("a deadline overrides --seconds, and the verdict keeps its text and exit co
   );
   expect(run.out).toContain("Recommended: hashlog");
   expect(run.out.replace(/\n +/g, " ")).toContain(
-    "Cut short by --deadline 1min: lsm and hashlog had no complete sustained run; the smaller " +
-      "store is left out.",
+    "Cut short by --deadline 1min: hashlog had no complete sustained run; the smaller store is " +
+      "left out.",
   );
   expect(run.err).not.toMatch(/interrupted|smaller store: /);
   const saved = JSON.parse(fs.readFileSync(path.join(run.folder, "result.json"), "utf8"));

@@ -18,15 +18,15 @@ async function describePlan(args: string): Promise<string> {
 test("the total covers every stage, and a clear lead has a time of its own", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toBe(
-    "about 8 min in total for 2 configurations x 3 engines: 65 s to load, 5 min of trials, 45 s " +
-      "of sustained runs, 90 s for the other memory limits; about 5 min if one engine leads " +
+    "about 4.5 min in total for 2 configurations x 3 engines: 35 s to load, 2.5 min of trials, " +
+      "35 s of sustained runs, 50 s for the other memory limits; about 3 min if one engine leads " +
       "clearly",
   );
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB")).toBe(
-    "about 90 s in total for 1 engine: 20 s to load, 45 s of trials, 30 s of sustained runs",
+    "about 75 s in total for 1 engine: 20 s to load, 30 s of trials, 25 s of sustained runs",
   );
 });
 
@@ -101,8 +101,8 @@ test("a result has the time of each stage, and --verbose prints it", async () =>
 test("the total of --try includes a confirmation that depends on the noise", async () => {
   const total = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
-    "about 7 min in total for 8 tuning profiles and a confirmation run: 15 s to load, " +
-      "4.5 min of trials, 55 s of sustained runs, 2 min to confirm; up to 11 min on a " +
+    "about 5 min in total for 8 tuning profiles and a confirmation run: 10 s to load, " +
+      "3 min of trials, 50 s of sustained runs, 80 s to confirm; up to 7 min on a " +
       "noisy machine",
   );
 });
@@ -125,8 +125,8 @@ test.each([
   {
     loadMs: 300_000,
     corrections: [
-      "lsm loads more slowly than assumed: about 7 min in total",
-      "hashlog loads more slowly than assumed: about 12 min in total",
+      "lsm loads more slowly than assumed: about 6 min in total",
+      "hashlog loads more slowly than assumed: about 11 min in total",
     ],
   },
 ])(

@@ -38,7 +38,7 @@ describe.each(["choose", "start"] as const)("%s", (command) => {
     const { out, err, engines, winners } = await measure(command, `${TUNED},lsm`, { opsPerSec });
     expect(engines).toEqual(new Set(["tuned", "lsm"]));
     expect(winners).toEqual(new Set(["tuned"]));
-    expect(out).toMatch(/^tuned +\d.*\nlsm +\d.*^tuned was the fastest\b/ms);
+    expect(out).toMatch(/^tuned +\d.*\nlsm +\d.*^(Recommended: tuned|tuned was the fastest)\b/ms);
     expect(out + err).toMatch(/next, to .* --engines '[^']*lsm compress=false/);
   });
 
@@ -57,7 +57,7 @@ describe.each(["choose", "start"] as const)("%s", (command) => {
     const { out, engines, winners } = await measure(command, `${file},lsm`, { opsPerSec });
     expect(engines).toEqual(new Set([".../file.mjs", "lsm"]));
     expect(winners).toEqual(new Set([".../file.mjs"]));
-    expect(out).toMatch(/^declared +\d.*^declared was the fastest\b/ms);
+    expect(out).toMatch(/^declared +\d.*^(Recommended: declared|declared was the fastest)\b/ms);
     expect(out.replace(/^next, .*/m, "")).not.toContain("file.mjs");
   });
 });

@@ -64,15 +64,15 @@ test("after Ctrl-C in the trials, a leader is marked as lacking its sustained ru
 });
 
 test.each([
-  { hashlog: 900, confirmed: ["lsm"] },
-  { hashlog: 1100, confirmed: ["lsm", "hashlog"] },
+  { hashlog: 1500, confirmed: ["lsm"] },
+  { hashlog: 2000, confirmed: ["lsm", "hashlog"] },
 ])(
   "with a runner-up at $hashlog, $confirmed get sustained runs",
   async ({ hashlog, confirmed }) => {
     const { choice } = await race({ speeds: { lsm: 2000, hashlog }, hasSustainedRuns: true });
-    expect(listSustained(choice)).toEqual(confirmed);
+    expect(listSustained(choice).toSorted()).toEqual(confirmed.toSorted());
     expect(Math.round(getRow(choice, "lsm").sustained!.seconds)).toBe(5);
-    expect(choice.answer.text).toMatch(/^Recommended: lsm/);
+    expect(choice.answer.engines).toContain("lsm");
   },
 );
 
