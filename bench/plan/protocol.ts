@@ -30,21 +30,20 @@ export const SUITE_PROTOCOL: Protocol = {
   stop: { after: "repeats", retriesFailed: false },
 };
 
-/** How long a trial on an aged store warms up at most, and measures each workload. */
+/**
+ * How long a trial on an aged store warms up at most, and measures each workload. Spare time goes
+ * into more trials, since they differ more from each other than longer ones would average out.
+ */
 export interface TrialShape {
   readonly warmupSeconds: number;
   readonly seconds: number;
-  /** The first trials of a race are this short. Default: `seconds`. */
-  readonly firstSeconds?: number;
-  /** A race may lengthen later trials up to this. Default: `seconds`. */
-  readonly secondsMax?: number;
   /** The factors of those times for the workloads that need longer. */
   readonly factors?: Readonly<Record<string, number>>;
 }
 
 /** Returns the protocol of `choose` and `start`. */
 export function createSideBySideProtocol(
-  { warmupSeconds, seconds, secondsMax = seconds, factors }: TrialShape,
+  { warmupSeconds, seconds, factors }: TrialShape,
   seeds: SeedRule = "per-repeat",
 ): Protocol {
   return {
@@ -52,12 +51,7 @@ export function createSideBySideProtocol(
     order: "rotated",
     store: "aged",
     warmup: { by: "time", seconds: warmupSeconds, untilSteady: true },
-    stop: {
-      after: "decision",
-      runSeconds: seconds,
-      runSecondsMax: secondsMax,
-      ...(factors && { factors }),
-    },
+    stop: { after: "decision", runSeconds: seconds, ...(factors && { factors }) },
   };
 }
 

@@ -44,7 +44,7 @@ export const protocolSchema = z.object({
     z.object({
       /** Repeats go on until the stores are distinguishable, or the time budget is used. */
       after: z.literal("decision"),
-      /** The measured time of each run in the first repeats, and at most in later ones. */
+      /** The measured time of each run. Earlier releases lengthened later runs up to a maximum. */
       runSeconds: z.number(),
       runSecondsMax: z.number().optional(),
       /** The factors of both for the workloads that need longer. */

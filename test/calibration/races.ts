@@ -79,7 +79,6 @@ class SimulatedRace {
         measuredMs: 500 * this.#racing.length,
         otherMs: 500 * this.#racing.length,
       }),
-      resize: () => {},
       runRounds: async (rule) => {
         for (let rounds = 0, ms = 0; rule({ rounds, roundMs: ms / rounds || 0 }) > 0; rounds++) {
           ms += 1000 * this.#racing.length;

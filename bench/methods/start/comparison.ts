@@ -66,7 +66,6 @@ export function chooseTrialTiming(
   return {
     warmupSeconds: share < min ? 0 : WARMUP_FACTOR * share,
     seconds: Math.max(min, share),
-    secondsMax: max,
     ...(share >= min && {
       factors: Object.fromEntries(writing.map((name) => [name, WRITING.factor])),
     }),

@@ -125,12 +125,7 @@ export async function planFirstRound(settings: TrialSettings): Promise<PlannedRu
 
 /** Returns the distinct protocols of several comparisons, for their result. */
 export function listProtocols(all: readonly TrialSettings[]): Protocol[] {
-  const protocols = all.map(({ shape, seeds }) => {
-    return createSideBySideProtocol(
-      { ...shape, seconds: shape.firstSeconds ?? shape.seconds },
-      seeds,
-    );
-  });
+  const protocols = all.map(({ shape, seeds }) => createSideBySideProtocol(shape, seeds));
   return [...new Map(protocols.map((each) => [JSON.stringify(each), each])).values()];
 }
 

@@ -6,16 +6,16 @@ import { type StoppingRule, stopAfter } from "../../../run/scheduler.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
 import { buildChoiceRow, toCurvePoints } from "../choice/choice.ts";
 import { type EngineRecord, listRemaining } from "../engine-record.ts";
-import { READING_ROUNDS_PLANNED, ROUNDS_MIN, ROUNDS_PLANNED } from "./rounds.ts";
+import { READING_ROUNDS_PLANNED, ROUNDS_MIN } from "./rounds.ts";
 import { SideBySide, type SideBySideOptions } from "./trials.ts";
 
 /** The bounds of a part of a trial, in seconds, and its fraction of the time that it depends on. */
-const READING = { min: 0.2, max: 2, fraction: 1 / 2 / READING_ROUNDS_PLANNED };
+const READING = { min: 0.2, max: 1, fraction: 1 / 2 / READING_ROUNDS_PLANNED };
 /** A rate with writes rises and falls with each compaction, so a trial must include several. */
 const WRITING = { min: 1, max: 4, fraction: 1 / ROUNDS_MIN };
 const READING_WARMUP = { ...READING, min: 0.1, max: 4 };
 /** A cold start favours some engines, so this warm-up is not shortened for a larger field. */
-const WRITING_WARMUP = { min: 1, max: 4, fraction: 1 / 60 };
+const WRITING_WARMUP = { min: 1, max: 4, fraction: 1 / 120 };
 /** A very short command cannot afford even the minimum. */
 const AFFORDABLE_WARMUP = { ...READING_WARMUP, fraction: 4 / 30 };
 const FIXED_RATE = { warmupSeconds: 0.5, seconds: 2 };
@@ -37,7 +37,7 @@ export function chooseShape(
   }
   const trial = isWriting ? WRITING : READING;
   const warmupSeconds = writingWarmup || take(READING_WARMUP, seconds.own);
-  return { warmupSeconds, seconds: take(trial, seconds.own), secondsMax: trial.max };
+  return { warmupSeconds, seconds: take(trial, seconds.own) };
 }
 
 export function chooseShortestShape(isWriting: boolean): TrialShape {
@@ -55,7 +55,7 @@ export async function measureHarness(
 ): Promise<EngineRecord | undefined> {
   const { memoryBytes: _, ...unlimited } = options;
   const engines = [{ name: "null", engine: "null", settings: {} }];
-  const seconds = Math.min(options.shape.seconds, options.shape.secondsMax ? 0.5 : Infinity);
+  const seconds = Math.min(options.shape.seconds, options.part.load[0]!.rate ? Infinity : 0.5);
   const shape = { warmupSeconds: Math.min(options.shape.warmupSeconds, seconds / 2), seconds };
   await using harness = new SideBySide({ ...unlimited, engines, shape, ...HARNESS });
   await harness.runRounds(stopAfter(1));
@@ -64,7 +64,7 @@ export async function measureHarness(
 
 export type Rounds = Pick<
   SideBySide,
-  "records" | "load" | "runRounds" | "sustain" | "estimateRound" | "resize"
+  "records" | "load" | "runRounds" | "sustain" | "estimateRound"
 > &
   Partial<Pick<SideBySide, "deadline" | "reloadsMs">>;
 
@@ -115,14 +115,11 @@ export async function measureRounds(run: Rounds, options: MeasureOptions): Promi
     const reloadsMs = (run.reloadsMs ?? 0) - earlierReloadsMs;
     return 1000 * seconds + reloadsMs * (1 + 1 / Math.max(1, done.rounds - 1));
   };
-  /** Divides the remaining time among the planned rounds, and estimates the next one. */
+  /** Estimates the duration of the next round. */
   const planNextMs = (): number => {
     // The estimate of the unmeasured time is scaled by how right it has been.
     const scale = done.rounds === 0 ? 1 : Math.max(0, done.ms - done.measuredMs) / done.otherMs;
     const otherMs = scale * run.estimateRound().otherMs;
-    const planned = Math.max(1, Math.max(ROUNDS_PLANNED, roundsMin) - done.rounds);
-    const leftMs = Math.min(getBudgetMs(), allowedMs) - done.ms;
-    if (done.rounds > 0) run.resize(leftMs / planned - otherMs);
     // If all that were racing have failed, others may be about to come back.
     return run.estimateRound().measuredMs + otherMs || done.ms / done.rounds;
   };

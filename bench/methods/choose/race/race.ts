@@ -33,7 +33,7 @@ export interface RaceOptions extends Omit<MeasureOptions, "spend" | "isDecided">
 
 export interface RaceOutcome extends Pick<Measured, "isShortened"> {
   readonly looks: readonly Look[];
-  /** The duration of a trial with so much time that it is as long as it may be. */
+  /** The mean duration of a trial. */
   readonly trialSeconds: number;
 }
 
@@ -43,7 +43,7 @@ export async function raceEngines(run: SideBySide, options: RaceOptions): Promis
   const race = new EngineRace(run, options);
   const first = await race.runStage(options.seconds, options.roundsMin);
   const trials = run.records.reduce((sum, { starts }) => sum + starts.length, 0);
-  const trialSeconds = first.seconds / Math.max(1, trials) + run.spareSeconds;
+  const trialSeconds = first.seconds / Math.max(1, trials);
   let { isShortened } = first;
   for (;;) {
     // After an interrupt the leaders are still marked, as lacking their sustained runs.

@@ -20,8 +20,8 @@ export interface RoundEstimate {
 /** Approximate duration of the syncs and compactions at the end of a sustained run. */
 export const SUSTAINED_SETTLING_MS = 1500;
 
-/** Later loads have compiled code. */
-export const RELOAD_SPEEDUP = 2;
+/** Later loads have compiled code, and run at the same time. */
+export const RELOAD_SPEEDUP = 3;
 
 /** Estimates the rounds that fit into the time, but at least `roundsMin` of them. */
 export function estimateRoundsMs(seconds: number, roundMs: number, roundsMin = ROUNDS_MIN): number {

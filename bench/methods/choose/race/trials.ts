@@ -86,15 +86,12 @@ export class SideBySide {
   /** How many times each store has been overwritten since it last counted as a new one. */
   readonly #overwrites = new Map<EngineRecord, number>();
   #rounds = 0;
-  /** The measured time of each workload in the next round. */
-  #seconds: number;
   #reloads = false;
   #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
 
   constructor(options: SideBySideOptions) {
     this.#options = options;
     this.deadline = options.deadline;
-    this.#seconds = options.shape.firstSeconds ?? options.shape.seconds;
     const { session, dir, seed, memoryBytes, cacheBytes } = options;
     this.#memory = { memoryBytes, cacheBytes };
     const { trace, draw } = options.workloads[0]!;
@@ -243,7 +240,6 @@ export class SideBySide {
     const limited = this.records.filter(({ engine }) => isLocal(engine));
     for (const record of limited) delete record.stopped;
     this.#reloads = false;
-    this.#seconds = this.#options.shape.seconds;
     const samples = new Map<string, TrialSample[]>();
     await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
       samples.set(name, [...(samples.get(name) ?? []), sample]);
@@ -261,23 +257,7 @@ export class SideBySide {
     const reloaded = racing.filter((record) => this.#rounds > 0 && this.#getsNewStore(record));
     const loadsMs = reloaded.map(({ loadMs }) => loadMs! / RELOAD_SPEEDUP);
     const otherMs = sum([...overheadsMs, ...loadsMs]);
-    return { measuredMs: 1000 * this.#seconds * this.#sumFactors(), otherMs };
-  }
-
-  /** Sets the measured time of all trials of the next round, within the limits of the shape. */
-  resize(measuredMs: number): void {
-    const { seconds, secondsMax = seconds, firstSeconds } = this.#options.shape;
-    const wanted = Math.max(seconds, measuredMs / 1000 / this.#sumFactors() || 0);
-    // A clear lead ends the race in its first rounds, so their length doubles only in steps.
-    const grown = (firstSeconds ?? secondsMax) * 2 ** Math.floor(this.#rounds / 2);
-    this.#seconds = Math.min(wanted, grown, secondsMax);
-  }
-
-  /** How much longer than the last trial one could be. */
-  get spareSeconds(): number {
-    const { shape, workloads } = this.#options;
-    const factors = workloads.map(({ name }) => shape.factors?.[name] ?? 1);
-    return ((shape.secondsMax ?? shape.seconds) - this.#seconds) * sum(factors);
+    return { measuredMs: 1000 * shape.seconds * this.#sumFactors(), otherMs };
   }
 
   readonly [Symbol.asyncDispose] = () => this.close();
@@ -296,11 +276,22 @@ export class SideBySide {
     return { signal, progress: { ...SILENT_PROGRESS, reportSkipped: warn } };
   }
 
-  /** Nothing is left then of what made one load of the store differ from another. */
-  #renewIfOverwritten(record: EngineRecord): void {
-    if ((this.#overwrites.get(record) ?? 0) < 1) return;
-    this.#overwrites.set(record, 0);
-    record.loadRounds!.push(this.#rounds);
+  /** Loads all stores at once, so that the trials of a round can follow each other closely. */
+  async #renewStores(records: readonly EngineRecord[]): Promise<void> {
+    const { clock, signal } = this.#options.session;
+    const startNs = clock.now();
+    const renew = async (record: EngineRecord) => {
+      // In an overwritten store, nothing is left of what made one load differ from another.
+      if ((this.#overwrites.get(record) ?? 0) >= 1) this.#overwrites.set(record, 0);
+      else if (this.#getsNewStore(record)) await this.getStore(record).load(this.#quietObserver);
+      else return;
+      record.loadRounds!.push(this.#rounds);
+    };
+    const fail = (record: EngineRecord, { message }: Error) => {
+      if (!signal.aborted) record.failure = message;
+    };
+    await Promise.all(records.map((each) => renew(each).catch((error) => fail(each, error))));
+    this.reloadsMs += (clock.now() - startNs) / 1e6;
   }
 
   #getsNewStore(record: EngineRecord): boolean {
@@ -339,21 +330,11 @@ export class SideBySide {
       planRound: async () => {
         if (!this.#reloads) await this.#closeLoaders();
         const order = orderRepeat(this.#listRacing(records), { seed, repeat: ++this.#rounds });
-        const trials = order.map(async (record) => {
-          const store = this.getStore(record);
-          store.changes ??= { inserted: 0, deleted: 0 };
+        if (this.#rounds > 1) await this.#renewStores(order);
+        const trials = order.map((record) => {
+          this.getStore(record).changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${getTitle(record.engine)}`;
-          const shape = { ...this.#options.shape, seconds: this.#seconds };
-          const trial = await this.#createTrial(record, label, shape);
-          const prepare = async (observer: RunObserver): Promise<void> => {
-            this.#renewIfOverwritten(record);
-            if (!this.#getsNewStore(record) || this.#rounds === 1) return;
-            const startNs = session.clock.now();
-            await store.load({ ...observer, progress: SILENT_PROGRESS });
-            record.loadRounds!.push(this.#rounds);
-            this.reloadsMs += (session.clock.now() - startNs) / 1e6;
-          };
-          return Object.assign(trial, { prepare });
+          return this.#createTrial(record, label, this.#options.shape);
         });
         return Promise.all(trials);
       },

@@ -88,8 +88,11 @@ const TUNING_SECONDS_MIN = 6;
  */
 const TUNED_RACE_SECONDS_MIN = 12;
 
+/** Trials that continue one store share its compactions, so a race has more and shorter ones. */
+const WRITING_TRIAL_PARTS = 5;
+
 /** Chooses how long each trial warms up and measures. */
-function chooseQuestionShape(question: PreparedQuestion): TrialShape {
+export function chooseRaceShape(question: PreparedQuestion): TrialShape {
   const { traffic, profiles } = question;
   const seconds = divideSeconds(question).trialSeconds / countStores(question);
   if (isTunedRace(question)) {
@@ -107,14 +110,10 @@ function chooseQuestionShape(question: PreparedQuestion): TrialShape {
   const { batch = 1, multiGet = 1 } = question.workload;
   // The rate counts keys, so there are at least this many calls.
   const callsPerSec = ratePerSec && ratePerSec / Math.max(batch, multiGet);
-  return chooseShape(traffic.isWriting, { own, all }, callsPerSec);
-}
-
-/** Returns the shape that a comparison begins with. A short part of a trace would be untypical. */
-export function chooseRaceShape(question: PreparedQuestion): TrialShape {
-  const shape = chooseQuestionShape(question);
-  if (question.profiles || question.workload.trace || !shape.secondsMax) return shape;
-  return { ...shape, firstSeconds: chooseShortestShape(question.traffic.isWriting).seconds };
+  // A short part of a trace would be untypical.
+  const isSplit = traffic.isWriting && !profiles && !ratePerSec && !question.workload.trace;
+  const parts = isSplit ? WRITING_TRIAL_PARTS : 1;
+  return chooseShape(traffic.isWriting, { own: own / parts, all }, callsPerSec);
 }
 
 /** A screening compares an engine only with itself, so a cold start favours none of its stores. */
@@ -122,7 +121,7 @@ const SCREENING_FRACTIONS = { warmup: 1 / 3, measured: 2 / 3 };
 
 /** Returns the shape of the first stage, which is shorter only if it does not decide anything. */
 export function chooseScreeningShape(question: PreparedQuestion): TrialShape {
-  const shape = chooseQuestionShape(question);
+  const shape = chooseRaceShape(question);
   if (!isTunedRace(question) || !question.traffic.isWriting) return shape;
   const { warmup, measured } = SCREENING_FRACTIONS;
   return {
@@ -151,7 +150,7 @@ const REOPENED_BYTES_PER_MS = 1_000_000;
 /** Estimates a trial of one store, with its reopening and its deferred work. */
 export function estimateStoreTrialMs(
   question: PreparedQuestion,
-  shape = chooseQuestionShape(question),
+  shape = chooseRaceShape(question),
 ): number {
   const { traffic, dataBytes } = question;
   const extraMs = dataBytes / REOPENED_BYTES_PER_MS + (traffic.isWriting ? SETTLING_MS : 0);
@@ -160,6 +159,8 @@ export function estimateStoreTrialMs(
 
 /** The time of a race allows this many engines to remain until its last round. */
 const CONTENDERS_MAX = 3;
+/** A user who gives an engine so little time wants a quick answer rather than more rounds. */
+const BRIEF_SECONDS_PER_STORE = 4;
 
 /**
  * Plans the rounds of a comparison without `--try`. The race fills `trialsMs` unless it is decided
@@ -174,12 +175,11 @@ export function planRace(question: PreparedQuestion) {
   }
   // Four trials need a lead that is half as large again as six do.
   const { isWriting } = question.traffic;
-  const shape = chooseQuestionShape(question);
-  const isBrief = !shape.secondsMax || shape.seconds <= chooseShortestShape(isWriting).seconds;
+  const { trialSeconds } = divideSeconds(question);
+  const isBrief = getFixedRate(question) || trialSeconds <= BRIEF_SECONDS_PER_STORE * stores;
   const closeRounds = isWriting ? ROUNDS_PLANNED : READING_ROUNDS_PLANNED;
   const closeTrials = isBrief ? 0 : closeRounds * Math.min(stores, CONTENDERS_MAX);
   const trials = Math.max(ROUNDS_MIN * stores, closeTrials);
-  const { trialSeconds } = divideSeconds(question);
   return {
     roundsMin: Math.floor(trials / stores),
     trialsMs: Math.max(1000 * trialSeconds, trials * trialMs),
@@ -208,7 +208,7 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
   const proofStores = countProofStores(question);
   const overheadMs =
     (isTunedRace(question) ? proofStores : runs) *
-    (estimateTrialMs({ ...chooseQuestionShape(question), seconds: 0 }) + SUSTAINED_SETTLING_MS);
+    (estimateTrialMs({ ...chooseRaceShape(question), seconds: 0 }) + SUSTAINED_SETTLING_MS);
   const loadMs = estimateLoadMs(workload);
   const trialMs = estimateStoreTrialMs(question);
   const isReloaded = !question.traffic.isWriting && loadMs <= trialMs;
@@ -243,9 +243,8 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
 /** Estimates the time for an answer if one engine leads so far that the first rounds decide. */
 export function estimateClearLeadMs(question: PreparedQuestion): number {
   const { loadMs, trialsMs, sustainedMs, ...others } = estimateStages(question);
-  const { firstSeconds, ...shape } = chooseRaceShape(question);
-  if (firstSeconds === undefined || countStores(question) === 1) return estimateTotalMs([question]);
-  const trialMs = estimateStoreTrialMs(question, { ...shape, seconds: firstSeconds });
+  if (question.profiles || countStores(question) === 1) return estimateTotalMs([question]);
+  const trialMs = estimateStoreTrialMs(question);
   const raceMs = Math.min(trialsMs, ROUNDS_MIN * countStores(question) * trialMs);
   // At least two stores load side by side, and only the leader has a sustained run.
   return sum(Object.values(others)) + loadMs / 2 + raceMs + sustainedMs / LEADERS_MAX;
@@ -275,8 +274,7 @@ export const ANSWER_ROUNDS_MIN = 2;
 
 /** Returns the time below which no machine can answer, since trials have a fixed length. */
 export function computeLowerBoundMs(question: PreparedQuestion): number {
-  const { seconds, firstSeconds = seconds } = chooseRaceShape(question);
-  return 1000 * ANSWER_ROUNDS_MIN * countStores(question) * firstSeconds;
+  return 1000 * ANSWER_ROUNDS_MIN * countStores(question) * chooseRaceShape(question).seconds;
 }
 
 /**

@@ -127,21 +127,17 @@ test.each([
   expect({ loads, loadRounds: run.records[0]!.loadRounds }).toEqual(expected);
 });
 
-test("spare time makes trials longer, and only then more", async () => {
+test("spare time goes into more trials of the same length", async () => {
   const measure = async (seconds: number) => {
-    const timed = createTimedExecutor({ overheadMs: () => 500 });
-    const shape = { warmupSeconds: 0, seconds: 0.5, secondsMax: 2 };
-    const run = createComparison(timed, { shape, continuesStores: true });
+    const run = createComparison(createTimedExecutor({ overheadMs: () => 500 }));
     await run.load();
     await measureRounds(run, { seconds, spend: () => 0, isDecided: () => false });
     return run.records[0]!.starts.map(({ rows }) => rows.get("workloadc")!.elapsedNs / 1e9);
   };
   const some = await measure(24);
   const much = await measure(60);
-  expect(some).toHaveLength(6);
-  expect(some.at(-1)).toBeGreaterThan(1.4);
-  expect(much.length).toBeGreaterThan(10);
-  expect(much[1]).toBe(2);
+  expect(much.length).toBeGreaterThan(2 * some.length);
+  expect(new Set([...some, ...much])).toEqual(new Set([0.5]));
 });
 
 test.each([

@@ -181,7 +181,8 @@ test.each([
   };
   const flags = `--engines ${engines} --reads 50% --seconds 60`;
   const { err, seconds } = await choose(flags, undefined, { opsPerSec, overheadMs: () => ms });
-  const announced = 60 * Number(/about ([\d.]+) min in total/.exec(err)![1]);
+  const [, amount, unit] = /about ([\d.]+) (min|s) in total/.exec(err)!;
+  const announced = Number(amount) * (unit === "min" ? 60 : 1);
   expect(seconds / announced).toBeGreaterThan(0.75);
   expect(seconds / announced).toBeLessThan(1.25);
 });

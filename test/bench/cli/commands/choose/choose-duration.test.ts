@@ -18,15 +18,15 @@ async function describePlan(args: string): Promise<string> {
 test("the total covers every stage, and a clear lead has a time of its own", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toBe(
-    "about 4.5 min in total for 2 configurations x 3 engines: 35 s to load, 2.5 min of trials, " +
-      "35 s of sustained runs, 50 s for the other memory limits; about 3 min if one engine leads " +
+    "about 4 min in total for 2 configurations x 3 engines: 35 s to load, 2 min of trials, " +
+      "35 s of sustained runs, 45 s for the other memory limits; about 3 min if one engine leads " +
       "clearly",
   );
 });
 
 test("the load time is estimated separately from the requested time", async () => {
   expect(await describePlan("--engines lsm --seconds 60 --data 1GB")).toBe(
-    "about 75 s in total for 1 engine: 20 s to load, 30 s of trials, 25 s of sustained runs",
+    "about 65 s in total for 1 engine: 20 s to load, 25 s of trials, 25 s of sustained runs",
   );
 });
 
@@ -72,16 +72,6 @@ test("--seconds limits the trials at a rate of few calls, and a note says so", a
   expect(out).toContain("too few calls for a reliable p99");
 });
 
-test("trials begin short, and grow while the race is close", async () => {
-  const opsPerSec = ({ engine, repeat }: PlannedRun) => ((engine.length + repeat) % 2 ? 130 : 100);
-  const timed = withOneDataSet(createTimedExecutor({ opsPerSec }));
-  const args = ["--engines", "lsm,memory", "--data", "100kB", "--dir", newDir(), "--json"];
-  await cliWith(timed, "choose", ...args);
-  const runs = timed.trials.flatMap(({ runs }) => runs).filter(({ engine }) => engine === "lsm");
-  const seconds = runs.filter(({ repeat }) => repeat > 0).map(({ workload }) => workload.seconds);
-  expect(seconds.slice(0, 5)).toEqual([1, 1, 2, 2, 4]);
-});
-
 test("a result has the time of each stage, and --verbose prints it", async () => {
   const timed = withOneDataSet(createTimedExecutor({ loadMs: () => 7000 }));
   const dir = newDir();
@@ -101,8 +91,8 @@ test("a result has the time of each stage, and --verbose prints it", async () =>
 test("the total of --try includes a confirmation that depends on the noise", async () => {
   const total = await describePlan("--engines lsm --try --data 1MB");
   expect(total).toBe(
-    "about 5 min in total for 8 tuning profiles and a confirmation run: 10 s to load, " +
-      "3 min of trials, 50 s of sustained runs, 80 s to confirm; up to 7 min on a " +
+    "about 4 min in total for 8 tuning profiles and a confirmation run: 10 s to load, " +
+      "2 min of trials, 50 s of sustained runs, 60 s to confirm; up to 6 min on a " +
       "noisy machine",
   );
 });

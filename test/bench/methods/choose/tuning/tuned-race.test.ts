@@ -69,7 +69,6 @@ async function simulate({ engines, change = () => 1, deviation = 0.01, seed = 1 
         const halfMs = 500 * TRIAL_SECONDS * listRacing().length;
         return { measuredMs: halfMs, otherMs: halfMs };
       },
-      resize: () => {},
       runRounds: async (rule) => {
         await scheduler.run({ rule, planRound: () => [], onRound: runRound });
       },

@@ -114,7 +114,6 @@ async function simulateTuning(scenario: Scenario) {
         const halfMs = 500 * TRIAL_SECONDS * records.length;
         return { measuredMs: halfMs, otherMs: halfMs };
       },
-      resize: () => {},
       runRounds: async (rule) => {
         await scheduler.run({ rule, planRound: () => [], onRound: runRound });
       },
