@@ -166,7 +166,7 @@ function describeOpenChoice(choice: AnsweredChoice, lead: ChoiceLead, best: Choi
     return [`${label(leader)} reached ${formatSpeed(choice, best)}, but ${doubt}.`];
   }
   const { obstacle } = findLossBound(choice, leader);
-  const reason = obstacle && describeLeadObstacle(obstacle, rows);
+  const reason = obstacle && describeLeadObstacle(obstacle, rows, lead.margin?.slower);
   const margin = toMargin(choice, lead);
   const order = sortChoiceRows(rows).map(({ engine }) => engine);
   const isAhead = rivals.every((rival) => order.indexOf(rival) > order.indexOf(leader));
@@ -197,9 +197,11 @@ function describeOpenChoice(choice: AnsweredChoice, lead: ChoiceLead, best: Choi
   ];
 }
 
+/** @param compared the engine with which the sentence has compared the leader, if any */
 export function describeLeadObstacle(
   { kind, engines }: LeadObstacle,
   rows: readonly ChoiceRow[],
+  compared = engines[1],
 ): string {
   const labels = engines.map((engine) => formatEngineLabel(engine, rows));
   const names = joinWithConjunction(labels);
@@ -207,7 +209,8 @@ export function describeLeadObstacle(
     "not measured": describeNotMeasured(labels),
     "no sustained run": `${names} had no sustained run`,
     durability: `${names} ran at different durability levels`,
-    overhead: WITHIN_OVERHEAD,
+    overhead:
+      compared === engines[1] ? WITHIN_OVERHEAD : `against ${labels[1]}, ${WITHIN_OVERHEAD}`,
     "held up": HELD_UP,
     "slowed down": `${labels[0]} has slowed down since ${labels[1]} stopped`,
   }[kind];

@@ -8,7 +8,7 @@ import { buildComparisonSets, listReportSubjects } from "../../../../reports/ana
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 import { reportHtml } from "../../../../reports/page/report-page.ts";
 import { buildRanking } from "../../../../reports/site/summary.ts";
-import { summarizeChoices } from "../../../../reports/text/choice/answer.ts";
+import { describeLeadObstacle, summarizeChoices } from "../../../../reports/text/choice/answer.ts";
 import { listChoiceReasons } from "../../../../reports/text/choice/sentences.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
 import { makeResult, makeRow } from "../../fixture.ts";
@@ -122,6 +122,11 @@ test.each<[string, Parameters<typeof makeRace>[0]]>([
   expect(answer.text).toContain(`, but ${reason}: no verdict.`);
   expect(answer.text).not.toMatch(/Recommended|fastest|too close/);
   expect(answer.lossBoundPercent).toBeUndefined();
+});
+
+test("the overhead of a third engine's driver is not blamed on the runner-up", () => {
+  const obstacle = { kind: "overhead", engines: ["memory", "leveldb"] } as const;
+  expect(describeLeadObstacle(obstacle, makeRace().rows, "hashlog")).toMatch(/^against leveldb, /);
 });
 
 test.each([{ secondsNeeded: 900 }, { startsNeeded: 100 }])("%o is not suggested", (open) => {
