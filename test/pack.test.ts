@@ -24,6 +24,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES, type Release } from "./promises/releases.ts";
+import withdrawnExports from "./promises/withdrawn-exports.json" with { type: "json" };
 import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { copyTarball } from "./support/tarball.ts";
@@ -197,7 +198,9 @@ function listEngines(result: string): string[] {
 /** Returns a program that imports every value of a release, and prints `all`. */
 function formatImports(exports: Release["exports"]): string {
   const lines = Object.entries(exports).map(([subpath, { values }], i) => {
-    const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
+    const withdrawn = (withdrawnExports as Record<string, string[]>)[subpath] ?? [];
+    const promised = values.filter((name) => !withdrawn.includes(name));
+    const names = promised.map((name) => `${name} as ${name}${i}`).join(", ");
     return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
   });
   return `${lines.join("\n")}\nconsole.log("all");\n`;
@@ -258,7 +261,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
 
   test("help refers to docs pages that exist", () => checkHelpPage(projectDir));
 
-  test.each(RELEASES)("every export of $commit can be imported", async ({ exports }) => {
+  test.each(RELEASES)("the promised exports of $commit can be imported", async ({ exports }) => {
     writeFileSync(join(projectDir, "imports.js"), formatImports(exports));
     const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: projectDir });
     expect(stdout).toBe("all\n");
