@@ -15,7 +15,12 @@ import { type EngineRecord, listRemaining } from "./engine-record.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
 import { getFixedRate, type QuestionSettings } from "./questions/questions.ts";
 import type { ChooseSpec } from "./questions/spec.ts";
-import { chooseShortestShape, measureCurve, measureHarness } from "./race/measure.ts";
+import {
+  chooseShortestShape,
+  findSpareSeconds,
+  measureCurve,
+  measureHarness,
+} from "./race/measure.ts";
 import { raceEngines } from "./race/race.ts";
 import { ROUNDS_MIN } from "./race/rounds.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
@@ -102,11 +107,13 @@ async function measureAnswer(
   }
   if (hasTooFewTrials && run.deadline?.hasCut) return undefined;
   const harness = await measureHarness(options);
+  const spare = ratePerSec ? 0 : findSpareSeconds(question.traffic.isWriting, options.shape);
+  const longestSeconds = measured.trialSeconds + spare;
   const choice = buildChoice(records, {
     ...asked,
     harness,
     looks: measured.looks,
-    estimateRoundSeconds: (engines) => (engines * measured.trialSeconds * seconds) / trialSeconds,
+    estimateRoundSeconds: (engines) => (engines * longestSeconds * seconds) / trialSeconds,
   });
   const { curve, isCut } = await measureOtherLimits(run, question, options);
   const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);

@@ -1,6 +1,7 @@
 // Runs one comparison of `start`: measures the engines side by side on all workloads, and
 // recommends an engine for each workload.
 
+import { sum } from "../../../engines/sum.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createWorkloadByName } from "../../../workloads/catalogue.ts";
@@ -115,7 +116,10 @@ async function measureEngines(
   // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
-  const estimateRoundSeconds = (engines: number) => engines * trialSeconds;
+  // More `--seconds` also lengthen the trials.
+  const parts = sum(workloads, (name) => options.shape.factors?.[name] ?? 1);
+  const spareSeconds = parts * (WORKLOAD_SECONDS.max - options.shape.seconds);
+  const estimateRoundSeconds = (engines: number) => engines * (trialSeconds + spareSeconds);
   const choices = workloads.map((workload) => {
     return [workload, buildChoice(records, { workload, looks, estimateRoundSeconds })] as const;
   });

@@ -40,6 +40,11 @@ export function chooseShape(
   return { warmupSeconds, seconds: take(trial, seconds.own) };
 }
 
+/** Returns how much longer a trial becomes if `--seconds` is raised far enough. */
+export function findSpareSeconds(isWriting: boolean, { seconds }: TrialShape): number {
+  return Math.max(0, (isWriting ? WRITING : READING).max - seconds);
+}
+
 export function chooseShortestShape(isWriting: boolean): TrialShape {
   return chooseShape(isWriting, { own: 0, all: 0 });
 }

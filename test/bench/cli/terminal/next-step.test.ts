@@ -3,7 +3,8 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { createFakeExecutor, type FakeOptions } from "../../../support/fake-executor.ts";
+import type { FakeOptions } from "../../../support/fake-executor.ts";
+import { createTimedExecutor } from "../../../support/timed-executor.ts";
 import { newDir } from "../new-dir.ts";
 import { withOneDataSet } from "../one-data-set.ts";
 import { type CliOutcome, cli, cliWith, fakeCli } from "../run-cli.ts";
@@ -24,7 +25,7 @@ interface Finished extends CliOutcome {
 
 async function runWith(options: FakeOptions, ...args: string[]): Promise<Finished> {
   // With the real clock, a race would have as many rounds as the machine manages.
-  const { executeTrial, clock } = withOneDataSet(createFakeExecutor(options));
+  const { executeTrial, clock } = withOneDataSet(createTimedExecutor(options));
   return { ...(await cliWith({ executeTrial, clock }, ...args)), args };
 }
 

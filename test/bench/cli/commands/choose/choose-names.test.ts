@@ -6,7 +6,8 @@ import { describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
-import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
+import type { FakeOptions } from "../../../../support/fake-executor.ts";
+import { createTimedExecutor } from "../../../../support/timed-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";
 import { cliWith, fakeCli } from "../../run-cli.ts";
@@ -20,7 +21,7 @@ const SMALL = {
 const isTuned = ({ engineSettings }: PlannedRun) => engineSettings.compress === false;
 
 async function measure(command: keyof typeof SMALL, engines: string, options: FakeOptions) {
-  const fake = withOneDataSet(createFakeExecutor(options));
+  const fake = withOneDataSet(createTimedExecutor(options));
   const out = path.join(newDir(), "out");
   const run = await cliWith(fake, command, "--engines", engines, ...SMALL[command], "--out", out);
   expect(run.exit, run.err).toBe(0);

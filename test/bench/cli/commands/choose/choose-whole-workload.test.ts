@@ -47,18 +47,13 @@ function slowDown(factor: number, afterMs: number) {
 }
 
 const stall = ({ latencyNs }: Row) => ({ latencyNs: { ...latencyNs!, max: 2e9, p999: 3e8 } });
-const speedUp = ({ elapsedNs }: Row) => ({
-  elapsedNs: elapsedNs / 5,
-  settled: undefined,
-  opsPerSec: 1000,
-});
 const ALL = "--engines lsm,hashlog,memory --seconds 120";
 
 describe("the sustained run", () => {
-  test("of each of two leaders takes a sixth of the time, also if decided early", async () => {
+  test("of the leader takes a sixth of the time, also if decided early", async () => {
     const { exit, text, runs, choice } = await choose(`${ALL} --verbose`);
     const long = runs.filter(isSustained).map(({ engine, workload }) => [engine, workload.seconds]);
-    expect(long.flat()).toEqual(["memory", 20, "hashlog", 20]);
+    expect(long.flat()).toEqual(["memory", 20]);
     expect([exit, choice.starts, choice.answer.engines]).toEqual([0, 4, ["memory"]]);
     expect(text).toMatch(/memory: ran for 20\.0 s without a pause at 400 .* overw/);
     const { overwrites } = choice.rows[0]!.sustained!;
@@ -87,7 +82,6 @@ describe("the sustained run", () => {
       stall,
       /memory is not .* stalled for 2\.00 s/,
     ],
-    ["the runner-up is faster in it", "hashlog", speedUp, /hashlog was faster/],
   ])("withholds the answer if %s", async (_, engines, change, reason) => {
     const { exit, text, folder } = await choose(ALL, inSustainedRun(engines, change));
     expect([exit, text]).toEqual([2, expect.stringMatching(/^Inconclusive/m)]);
