@@ -278,12 +278,15 @@ export class SideBySide {
 
   /** Loads all stores at once, so that the trials of a round can follow each other closely. */
   async #renewStores(records: readonly EngineRecord[]): Promise<void> {
-    const { clock, signal } = this.#options.session;
+    const { clock, signal: interrupt } = this.#options.session;
+    using expiry = this.deadline?.watch();
+    const signal = expiry ? AbortSignal.any([interrupt, expiry.signal]) : interrupt;
+    const observer = { ...this.#quietObserver, signal };
     const startNs = clock.now();
     const renew = async (record: EngineRecord) => {
       // In an overwritten store, nothing is left of what made one load differ from another.
       if ((this.#overwrites.get(record) ?? 0) >= 1) this.#overwrites.set(record, 0);
-      else if (this.#getsNewStore(record)) await this.getStore(record).load(this.#quietObserver);
+      else if (this.#getsNewStore(record)) await this.getStore(record).load(observer);
       else return;
       record.loadRounds!.push(this.#rounds);
     };

@@ -10,6 +10,7 @@ import {
 } from "../../../../bench/methods/choose/race/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
+import { Deadline } from "../../../../bench/run/time/deadline.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { createHost, withFlags } from "../../../support/side-by-side.ts";
 import { createTimedExecutor } from "../../../support/timed-executor.ts";
@@ -125,6 +126,17 @@ test.each([
   await run.runRounds(stopAfter(3));
   const loads = timed.trials.filter(({ loadsEachRun }) => loadsEachRun).length / run.records.length;
   expect({ loads, loadRounds: run.records[0]!.loadRounds }).toEqual(expected);
+});
+
+test("a deadline also ends the load of a later round", async () => {
+  let loadMs = 100;
+  const timed = createTimedExecutor({ loadMs: () => loadMs, overheadMs: () => 100 });
+  await using run = createComparison(timed, { deadline: Deadline.start(timed, 60) });
+  await run.load();
+  loadMs = 600_000;
+  await run.runRounds(stopAfter(3));
+  expect(timed.clock.now() / 1e9).toBeLessThanOrEqual(60);
+  expect(run.records.map(({ starts, failure }) => failure ?? starts.length)).toEqual([1, 1]);
 });
 
 test("spare time goes into more trials of the same length", async () => {
