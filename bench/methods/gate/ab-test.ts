@@ -10,8 +10,8 @@
 //     other benchmarks.
 //  3. A benchmark may be slow only after another has run, which a filter omits. If one appeared
 //     slower before the filter was applied, and has not regressed, run a round without the filter.
-//  4. Start again with versions that alternate run by run, if time slices have favoured the version
-//     in whose favour the verdict is.
+//  4. Start again with versions that alternate run by run, if the time slices may have hidden a
+//     regression or caused one.
 //
 // A false alarm requires an error in both rounds, so each round may use the square root of the
 // allowed error.
