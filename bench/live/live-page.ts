@@ -72,11 +72,9 @@ export class LiveExperiment {
     try {
       const progress = trackProgress(current, observer.progress);
       for await (const row of execute(trial, { ...observer, progress })) {
-        if (row !== undefined) {
-          if (row.skipped === undefined) this.#rows.push(summariseRow(row));
-          remaining--;
-          this.#ended++;
-        }
+        if (row.skipped === undefined) this.#rows.push(summariseRow(row));
+        remaining--;
+        this.#ended++;
         yield row;
       }
     } finally {

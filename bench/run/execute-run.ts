@@ -163,10 +163,8 @@ export function executeOnTarget(
 }
 
 /** Waits for a single-run trial to finish and returns its row. */
-export async function awaitSingleRow(rows: AsyncIterable<Row | undefined>): Promise<Row> {
-  let only: Row | undefined;
-  for await (const row of rows) only = row;
-  return only!;
+export async function awaitSingleRow(rows: AsyncIterable<Row>): Promise<Row> {
+  return (await Array.fromAsync(rows))[0]!;
 }
 
 /**

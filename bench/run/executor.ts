@@ -45,15 +45,12 @@ export interface OpenedStore {
   readonly isLimited: boolean;
 }
 
-/**
- * Measures a trial, and yields its finished rows. If they have to wait for a crash check, it first
- * yields undefined at the end of each run.
- */
+/** Measures a trial, and yields its finished rows. */
 export type ExecuteSteps = (
   trial: PlannedTrial,
   observer: RunObserver,
   opened?: OpenedStore,
-) => AsyncGenerator<Row | undefined, void, undefined>;
+) => AsyncGenerator<Row, void, undefined>;
 
 export interface Executor extends ExecuteSteps {
   /**
@@ -93,7 +90,10 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       await (interleaver?.runUntimed(work) ?? work());
     };
     // The trials of a batch, and simulations, call this at the same time.
-    lastCheck = lastCheck.then(check, check);
+    const own = lastCheck.then(check);
+    lastCheck = own.catch(() => {});
+    await own;
+    // A check may time something, so no trial starts before the checks of its batch have ended.
     await lastCheck;
   };
   const executeOnStore = (trial: PlannedTrial, observer: RunObserver) => {
@@ -122,7 +122,7 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       ? executeOnSameDataSet(opened.target, trial.runs, observer)
       : executeOnStore(trial, { ...observer, ...crashObserver });
     if (crashObserver === undefined) for await (const row of measuring) yield finish(row);
-    else yield* holdRows(measuring, observer.signal, finish);
+    else yield* holdRows(measuring, observer, finish);
   };
   return Object.assign(executeChecked, { prepare });
 }
@@ -132,25 +132,21 @@ function collectAside(
 ): Pick<CheckedTrial, "runAside" | "listAside"> {
   return {
     runAside: async (trial, observer) => awaitSingleRow(execute(trial, observer)),
-    async listAside(trial) {
-      const rows: Row[] = [];
-      for await (const row of execute(trial)) rows.push(row);
-      return rows;
-    },
+    listAside: (trial) => Array.fromAsync(execute(trial)),
   };
 }
 
 /** Finishes the rows only after the crash check, whose verdict they carry. */
 async function* holdRows(
   measuring: AsyncIterable<Row>,
-  signal: AbortSignal,
+  { signal, onRowsHeld }: RunObserver,
   finish: (measured: Row) => Promise<Row>,
 ): ReturnType<ExecuteSteps> {
   const held: Row[] = [];
   try {
     for await (const row of measuring) {
       held.push(row);
-      yield;
+      onRowsHeld?.(held.length);
     }
     // Without its check the trial is incomplete, and must not be recorded in the journal.
     if (signal.aborted && held.length > 0) held.push({ ...held.pop()!, partial: true });

@@ -158,7 +158,6 @@ async function profileTrial(
   try {
     let index = 0;
     for await (const row of rows) {
-      if (row === undefined) continue;
       const subject = byIndex.get(index++);
       if (row.failure !== undefined && row.invalid === undefined) throw new Error(row.failure);
       if (subject !== undefined && findings !== undefined && !signal.aborted) {

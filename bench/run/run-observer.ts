@@ -38,6 +38,8 @@ export interface RunObserver {
   readonly onOutput?: OnOutput | undefined;
   /** Receives what a profiled run has found, before its row is yielded. */
   readonly onFindings?: (findings: RunFindings) => void;
+  /** Receives the number of runs that have ended, while their rows wait for a crash check. */
+  readonly onRowsHeld?: (count: number) => void;
   /** Called when the steps of a workload file begin, and with undefined when they have ended. */
   readonly onSteps?: (limit: StepLimit | undefined) => void;
   /** Asks for the crash check of each store of the trial, and receives its verdicts. */

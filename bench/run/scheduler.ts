@@ -30,11 +30,7 @@ export interface Trial {
   readonly key?: TrialKey;
   /** The resources that the trial needs. A trial without a demand runs alone. */
   readonly demand?: Demand | undefined;
-  /**
-   * Yields once for each step of its batch: a finished row, or else the number of its runs that
-   * have ended.
-   */
-  execute(observer: RunObserver): AsyncIterable<Row | number>;
+  execute(observer: RunObserver): AsyncIterable<Row>;
 }
 
 export interface Demand {
@@ -220,7 +216,7 @@ export class Scheduler {
     const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
       for (const batch of batches) {
         if (round.signal.aborted || round.failures.length > 0) return;
-        await runInLockstep(batch.map((trial) => this.#runTrial(trial, round)));
+        await Promise.all(batch.map((trial) => this.#runTrial(trial, round)));
       }
     };
     const pending = round.listPending();
@@ -233,28 +229,23 @@ export class Scheduler {
     await Promise.all(Array.from({ length: parallelSimulations }, () => runBatches(queue)));
   }
 
-  /** Yields after each row, so that the trials of a batch advance in lockstep. Never rejects. */
-  async *#runTrial<T extends Trial>(trial: T, round: Round<T>): AsyncGenerator<void, void> {
+  /** Never rejects. */
+  async #runTrial<T extends Trial>(trial: T, round: Round<T>): Promise<void> {
     const { emit, onState, environment } = this.#options;
     const { signal } = round;
     const meter = this.#meter.meterTrial(trial.runs, emitPhases(emit));
     const { progress } = meter;
     const onOutput: RunObserver["onOutput"] = (stream, text) =>
       emit({ type: "output", stream, text });
+    const observer = { signal, progress, onState, onOutput, onRowsHeld: meter.finishRuns };
     const rows: Row[] = [];
     try {
-      for await (const measured of trial.execute({ signal, progress, onState, onOutput })) {
-        if (typeof measured === "number") {
-          meter.finishRuns(measured);
-          yield;
-          continue;
-        }
+      for await (const measured of trial.execute(observer)) {
         const row =
           environment === undefined ? measured : addEnvironmentHash(measured, environment);
         rows.push(row);
         this.#addRow(row);
         meter.finishRuns(rows.length);
-        yield;
       }
       const hasAllRows = rows.length > 0 && rows.length === trial.runs.length;
       const isComplete = !signal.aborted || (hasAllRows && rows.every((row) => !row.partial));
@@ -333,12 +324,4 @@ function formBatches<T extends Trial>(
     }
   }
   return batches.map((batch) => batch.trials);
-}
-
-/** Advances all iterators by one step at a time, until each has ended. */
-async function runInLockstep(iterators: readonly AsyncIterator<void>[]): Promise<void> {
-  for (let running = iterators; running.length > 0;) {
-    const steps = await Promise.all(running.map((iterator) => iterator.next()));
-    running = running.filter((_, i) => steps[i]!.done !== true);
-  }
 }

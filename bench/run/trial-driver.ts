@@ -31,7 +31,7 @@ export interface TrialRequest extends Pick<Trial, "key" | "demand"> {
   isCancelled?(): boolean;
   /** Returns the observer of the trial, which is disposed at its end. */
   observe?(observer: RunObserver): RunObserver & Partial<Disposable>;
-  /** No trial of a batch is measured before all have taken this step. */
+  /** A step before the checks and the runs, such as a load. */
   prepare?(observer: RunObserver): Promise<void>;
   /** Returns the row as the result has it, or undefined to drop it. */
   label?(row: Row, runIndex: number): Row | undefined;
@@ -86,19 +86,11 @@ async function* executeRequest(
   const observer: RunObserver & Partial<Disposable> = request.observe?.(given) ?? given;
   const { planned, store = FRESH_STORE } = request;
   const rows: Row[] = [];
-  let heldCount = 0;
   try {
     await request.prepare?.(observer);
     if (planned.runs.length === 0) return;
-    // A check may time something, so it waits for the loads of the batch, and the runs wait for it.
-    yield 0;
     await store.prepare?.(planned, observer, execute);
-    yield 0;
     for await (const measured of executeRuns(request, observer, execute)) {
-      if (measured === undefined) {
-        yield ++heldCount;
-        continue;
-      }
       if (measured.invalid && request.rejectsInvalid) throw new InvalidRowError(measured);
       const row = request.label ? request.label(measured, rows.length) : measured;
       if (row === undefined) continue;

@@ -117,8 +117,8 @@ async function* executeRun(
   const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
   const hasFactors = Object.keys(factors).length > 0;
   for await (const row of execute({ runs: [run] }, observer, { target, isLimited })) {
-    const notes = isReplacing ? [...row!.notes, OVERWRITTEN_NOTE] : row!.notes;
-    const labelled = { ...stripPlanFields(row!), notes, ...(hasFactors && { factors }) };
+    const notes = isReplacing ? [...row.notes, OVERWRITTEN_NOTE] : row.notes;
+    const labelled = { ...stripPlanFields(row), notes, ...(hasFactors && { factors }) };
     yield withProperties(labelled, pickChangedYcsbProperties(opened.spec, opened.resolved));
   }
 }

@@ -68,8 +68,6 @@ export async function* executeInRounds(
     const storeState = createStoreState(target, trial.runs[0]!);
     const rows = await new SharedCluster(target, trial, observer, storeState).measure();
     target.exited?.throwIfAborted();
-    // The trials of a batch yield their rows together, so none may keep the others waiting.
-    observer.timeShare?.[Symbol.dispose]();
     yield* rows;
     // The cluster still has the settings of the last run.
     if (tempDir !== undefined)

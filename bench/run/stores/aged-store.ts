@@ -91,7 +91,7 @@ export class AgedStore implements TrialStore {
   async #timeReopen(observer: RunObserver): Promise<number> {
     const trial = { runs: [await this.#planBriefRun()] };
     for await (const row of this.execute(trial, { ...observer, progress: SILENT_PROGRESS })) {
-      if (row?.invalid) throw new InvalidRowError(row);
+      if (row.invalid) throw new InvalidRowError(row);
     }
     return this.#activity!.openMs;
   }

@@ -27,7 +27,7 @@ async function* executeOnFreshStore(
   let count = 0;
   try {
     for await (const row of execute(trial, observer)) {
-      if (row !== undefined) count++;
+      count++;
       yield row;
     }
   } catch (error) {

@@ -56,7 +56,9 @@ export function formatComparison(
     return ratio === undefined ? [] : `${letter} ${formatDigits(ratio)}×`;
   });
   const pairing =
-    medians.length === 0 ? "" : ` Paired runs, the medians give ${medians.join(", ")}.`;
+    medians.length === 0
+      ? ""
+      : ` Leads pair the runs of each round; the medians give ${medians.join(", ")}.`;
   const basis = isCompared ? describeConfidence(all) + pairing : "";
   return [
     ["Thousands of operations/s in YCSB", ...listConditions(rows[0])].join(" · "),
