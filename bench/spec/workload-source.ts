@@ -69,7 +69,9 @@ export function findWorkloadKind(given: string): WorkloadKind {
 function readSmallFile(file: string): string {
   try {
     const stats = fs.statSync(file);
-    return stats.isFile() && stats.size <= INSPECTED_BYTES_MAX ? readInput(file, "latin1") : "";
+    return stats.isFile() && stats.size <= INSPECTED_BYTES_MAX
+      ? readInput(file, { fatal: false })
+      : "";
   } catch {
     // The reader of traces unpacks the file, or reports why it cannot be read.
     return "";
@@ -187,7 +189,7 @@ export function isWorkloadProperty(name: string): boolean {
 
 function readYcsbFile(file: string, overrides: readonly string[]) {
   // Java's property files use latin1, but some are saved as UTF-8.
-  const text = readInput(file, "latin1");
+  const text = readInput(file, { fatal: false });
   try {
     const all = mergeProperties([text], overrides);
     const { core, client, warnings } = resolveProperties([text], overrides);

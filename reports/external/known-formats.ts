@@ -1,6 +1,6 @@
 // Names the text formats that people bring to a command which cannot read them, and says what to do
 // instead. It is consulted after reading has failed, and for the parts of an output that were not
-// read. Binary files are named by their magic numbers, in bench/system/input/input-file.ts.
+// read.
 //
 // Each pattern is a header, a label or a field that the tool always prints.
 //

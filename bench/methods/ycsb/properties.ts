@@ -121,7 +121,7 @@ function readPropertyFile(file: string): string {
     throw new UsageError(`cannot read ${file}: no such file; ${fix}`);
   }
   // Java's property files use latin1, but some are saved as UTF-8.
-  const text = readInput(file, "latin1");
+  const text = readInput(file, { fatal: false });
   try {
     mergeProperties([text]);
   } catch (error) {

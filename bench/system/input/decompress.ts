@@ -9,6 +9,7 @@ import {
   type Compression,
   DecompressChannel,
 } from "./decompress-channel.ts";
+import { InputError } from "./input-limits.ts";
 
 /** A blocked caller receives no events, so only a timeout shows that the thread has died. */
 const THREAD_TIMEOUT_MS = 120_000;
@@ -64,15 +65,12 @@ export function* decompress(
   }
 }
 
-/** The message is phrased to follow the file name. */
-export class ArchiveError extends Error {}
-
 function toArchiveEnd(state: ChannelState, compression: Compression, data: Uint8Array): ArchiveEnd {
   if (state === ChannelState.complete) return "complete";
   if (state === ChannelState.truncated) return "truncated";
   if (state === ChannelState.trailing) return "trailing";
   if (state === ChannelState.reply)
-    throw new ArchiveError(`could not be decompressed in a thread; run ${compression} -d first`);
+    throw new InputError(`could not be decompressed in a thread; run ${compression} -d first`);
   const cause = Buffer.from(data).toString();
-  throw new ArchiveError(`is a damaged ${compression} archive (${cause}); copy or record it again`);
+  throw new InputError(`is a damaged ${compression} archive (${cause}); copy or record it again`);
 }

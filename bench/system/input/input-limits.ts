@@ -9,17 +9,15 @@ import v8 from "node:v8";
 export const INPUT_BYTES_MAX = constants.MAX_STRING_LENGTH;
 const CHUNK_BYTES = 2 ** 16;
 
-/** The message is phrased to follow the file name. */
-export class TooLargeError extends Error {}
+/** A file is too large or is not text. The message is phrased to follow the file name. */
+export class InputError extends Error {}
 
 /** @param relation says how the file has come to its size */
-export function createSizeError(relation = "is"): TooLargeError {
-  return new TooLargeError(
-    `${relation} more than the limit of 512 MiB; split it into smaller files`,
-  );
+export function createSizeError(relation = "is"): InputError {
+  return new InputError(`${relation} more than the limit of 512 MiB; split it into smaller files`);
 }
 
-/** Reads a file or a pipe. Throws TooLargeError. */
+/** Reads a file or a pipe. Throws InputError. */
 export function readLimitedFile(file: string): Buffer {
   const stats = fs.statSync(file);
   if (stats.size > INPUT_BYTES_MAX) throw createSizeError();
@@ -45,16 +43,17 @@ export function readLimitedFile(file: string): Buffer {
 const HEAP_BYTES: Readonly<Record<string, number>> = { "\n": 64, ",": 32, "{": 128, "[": 128 };
 const HEAP_BYTES_MAX = Math.max(...Object.values(HEAP_BYTES));
 
-/** Throws TooLargeError if the text has more lines and values than fit into the heap. */
-export function checkHeapNeed(utf8: Buffer): void {
+/** Throws InputError if the text has more lines and values than fit into the heap. */
+export function checkHeapNeed(bytes: Buffer): void {
   const { total_available_size: freeBytes, heap_size_limit: limitBytes } = v8.getHeapStatistics();
-  if (utf8.length * (HEAP_BYTES_MAX + 1) <= freeBytes) return;
+  if (bytes.length * (HEAP_BYTES_MAX + 1) <= freeBytes) return;
   const costs = Uint8Array.from({ length: 256 }, (_, i) => HEAP_BYTES[String.fromCharCode(i)] ?? 0);
-  let neededBytes = utf8.length;
-  for (let i = 0; i < utf8.length && neededBytes <= freeBytes; i++) neededBytes += costs[utf8[i]!]!;
+  let neededBytes = bytes.length;
+  for (let i = 0; i < bytes.length && neededBytes <= freeBytes; i++)
+    neededBytes += costs[bytes[i]!]!;
   if (neededBytes <= freeBytes) return;
   const limitMiB = Math.round(limitBytes / 2 ** 20);
-  throw new TooLargeError(
+  throw new InputError(
     `has too many lines or values for Node's heap limit of ${limitMiB} MiB; split it into ` +
       `smaller files, or raise the limit with NODE_OPTIONS=--max-old-space-size=${2 * limitMiB}`,
   );

@@ -1,9 +1,9 @@
 // Reads a user-supplied text file of any size in chunks. It may be compressed, or be a pipe.
 
 import fs from "node:fs";
-import { UsageError } from "../usage.ts";
-import { type ArchiveEnd, ArchiveError, decompress, detectCompression } from "./decompress.ts";
-import { ChunkDecoder, createReadError } from "./input-file.ts";
+import { LineSplitter } from "../../../workloads/lines.ts";
+import { type ArchiveEnd, decompress, detectCompression } from "./decompress.ts";
+import { createDecoder, createReadError, decodeText } from "./input-file.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 
@@ -26,8 +26,8 @@ export class TextStream {
   }
 
   /**
-   * Yields UTF-8 without a byte-order mark. Each chunk is valid until the next one. Throws
-   * UsageError if the file cannot be read, or is not text.
+   * Yields UTF-8 without a byte-order mark. Throws UsageError if the file cannot be read, or is
+   * not text.
    */
   *readChunks(): Generator<Buffer> {
     let descriptor: number | undefined;
@@ -35,13 +35,16 @@ export class TextStream {
       descriptor = fs.openSync(this.#file, "r");
       const stats = fs.fstatSync(descriptor);
       this.#fileBytes = stats.isFile() ? stats.size : 0;
-      const decoder = new ChunkDecoder();
-      for (const chunk of this.#readContent(descriptor)) yield decoder.decode(chunk);
-      const { text, isCutOff } = decoder.end();
-      this.isCutOff = isCutOff || this.archiveEnd === "truncated";
-      yield text;
+      const lines = new LineSplitter(() => {});
+      let decoder: TextDecoder | undefined;
+      for (const chunk of this.#readContent(descriptor)) {
+        decoder ??= createDecoder(chunk);
+        const text = Buffer.from(decodeText(decoder, chunk, lines.lineCount));
+        lines.push(text);
+        yield text;
+      }
+      this.isCutOff = this.archiveEnd === "truncated" || isInsideCharacter(decoder);
     } catch (error) {
-      if (error instanceof ArchiveError) throw new UsageError(`${this.#file} ${error.message}`);
       throw createReadError(this.#file, error);
     } finally {
       if (descriptor !== undefined) fs.closeSync(descriptor);
@@ -71,5 +74,14 @@ export class TextStream {
     }
     this.#readBytes += length;
     return buffer.subarray(0, length);
+  }
+}
+
+function isInsideCharacter(decoder: TextDecoder | undefined): boolean {
+  try {
+    decoder?.decode();
+    return false;
+  } catch {
+    return true;
   }
 }

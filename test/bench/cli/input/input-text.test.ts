@@ -1,5 +1,5 @@
 // Tests the decoding of input files. Every encoding and line ending that editors and spreadsheets
-// write yields the intended text, and invalid bytes are rejected with their position.
+// write yields the intended text, and invalid bytes are rejected with their line.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -34,8 +34,6 @@ describe("readInput", () => {
     ["UTF-8 with a byte-order mark", "\ufeff", TEXT],
     ["UTF-16 LE with a byte-order mark", Buffer.from([0xff, 0xfe]), UTF16_LE],
     ["UTF-16 BE with a byte-order mark", Buffer.from([0xfe, 0xff]), UTF16_BE],
-    ["UTF-16 LE without a byte-order mark", UTF16_LE],
-    ["UTF-16 BE without a byte-order mark", UTF16_BE],
     ["CRLF line endings", TEXT.replaceAll("\n", "\r\n")],
     ["CR line endings", TEXT.replaceAll("\n", "\r")],
   ])("decodes %s", ([name, ...parts]) => {
@@ -46,41 +44,24 @@ describe("readInput", () => {
     expect(readInput(writeFile("empty"))).toBe("");
   });
 
-  test.for<[string, string, ...(string | Buffer)[]]>([
-    [
-      "latin1",
-      "line 2 has the byte 0xfc at position 6",
-      "a\r\nb \ufffd",
-      Buffer.from("ü", "latin1"),
-    ],
-    [
-      "latin1 with CR line endings",
-      "line 3 has the byte 0xe9 at position 1",
-      "a\r\r",
-      Buffer.from([0xe9]),
-    ],
-    ["zero bytes", "line 1 has the byte 0x00 at position 4", "abc\0"],
-    [
-      "a truncated character",
-      "line 1 has the byte 0xe2 at position 2",
-      "a",
-      Buffer.from([0xe2, 0x82]),
-    ],
-  ])("rejects %s with the position and advice", ([name, position, ...parts]) => {
+  test.for<[string, number, ...(string | Buffer)[]]>([
+    ["latin1", 2, "a\r\nb ", Buffer.from("ü", "latin1")],
+    ["latin1 with CR line endings", 3, "a\r\r", Buffer.from([0xe9])],
+    ["a zero byte", 2, "a\nbc\0"],
+    ["a truncated character", 1, "a", Buffer.from([0xe2, 0x82])],
+    ["UTF-16 without a byte-order mark", 1, UTF16_LE],
+    ["gzip", 1, Buffer.from([0x1f, 0x8b, 8, 0])],
+  ])("rejects %s with the line and advice", ([name, line, ...parts]) => {
     const file = writeFile(`${name}.txt`, ...parts);
-    const advice =
-      "save it as UTF-8, or convert it from its current encoding, " +
-      "for example: iconv -f WINDOWS-1252";
-    expect(() => readInput(file)).toThrow(`${file} is not UTF-8: ${position}; ${advice}`);
+    expect(() => readInput(file)).toThrow(
+      `${file} is not UTF-8 text: line ${line} has an invalid byte; save it as UTF-8, or if it ` +
+        "is an archive",
+    );
   });
 
-  test.for<[string, string, Buffer]>([
-    ["gzip", "gunzip", Buffer.from([0x1f, 0x8b, 8, 0])],
-    ["Zstandard", "unzstd", Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 4])],
-    ["a spreadsheet", "save the sheet as CSV UTF-8", Buffer.from("PK\x03\x04")],
-    ["half of a UTF-16 character", "UTF-16LE", Buffer.from([0xff, 0xfe, 65])],
-  ])("recognises and rejects %s", ([name, message, bytes]) => {
-    expect(() => readInput(writeFile(name, bytes))).toThrow(message);
+  test("rejects half of a UTF-16 character", () => {
+    const file = writeFile("half", Buffer.from([0xff, 0xfe, 65]));
+    expect(() => readInput(file)).toThrow("is not UTF-16LE text: line 1");
   });
 });
 
@@ -99,6 +80,6 @@ test("check-history rejects latin1 keys instead of merging them into one key", a
     "--format",
     "jsonl",
   );
-  expect(err).toContain("is not UTF-8: line 1 has the byte 0xe9");
+  expect(err).toContain("is not UTF-8 text: line 1 has an invalid byte");
   expect(exit).toBe(64);
 });

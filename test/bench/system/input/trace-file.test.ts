@@ -63,7 +63,7 @@ test("a long trace may be UTF-8 with a byte-order mark, or UTF-16", () => {
 
 test("an invalid byte is named by its line, but half a last character is a cut-off line", () => {
   const invalid = save(TEXT, "get,", Buffer.of(0xe9), ",1\n");
-  expect(() => readTrace(invalid)).toThrow("line 20001 has the byte 0xe9 at position 5");
+  expect(() => readTrace(invalid)).toThrow("line 20001 has an invalid byte");
   const trace = readTrace(save("op,size,key\nget,1,a\nget,1,b", Buffer.of(0xe2, 0x82)));
   expect([trace.length, ...trace.notes]).toEqual([1, expect.stringContaining("line 3 is left")]);
 });
