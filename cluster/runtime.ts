@@ -54,12 +54,6 @@ interface NetworkConnections {
   onLost(handler: (node: NodeId) => void): void;
   /** Whether the queue for a node or client is full, so that only small datagrams are accepted. */
   isCongested?(peer: NodeId): boolean;
-  /** Whether the node last connected with a release that lacks `Kind.stamp` and `Kind.clock`. */
-  isEarlierRelease?(node: NodeId): boolean;
-  /** Whether it last connected with a release that lacks `claim`, `offer` and `scan` in repairs. */
-  lacksOffers?(node: NodeId): boolean;
-  /** Whether it last connected with a release whose stamps have no generations. */
-  lacksGenerations?(node: NodeId): boolean;
 }
 
 /** Hooks for simulation tests: they record which code paths run, and make rare paths frequent. */

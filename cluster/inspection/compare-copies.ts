@@ -16,7 +16,7 @@ import type { KeyCopy } from "./key-copy.ts";
 import { type KeyReport, listKeyNotes, type ReplicaReport } from "./key-report.ts";
 
 export interface MissingCopy {
-  readonly state: "unreachable" | "unreadable" | "unsupported";
+  readonly state: "unreachable" | "unreadable";
   readonly reason?: string;
 }
 

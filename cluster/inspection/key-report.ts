@@ -5,7 +5,7 @@ import type { Keyspace } from "../keyspace.ts";
 import type { AnsweredBy } from "../wire/message.ts";
 
 export type ReplicaState =
-  "current" | "behind" | "conflict" | "rebuilding" | "unreadable" | "unreachable" | "unsupported";
+  "current" | "behind" | "conflict" | "rebuilding" | "unreadable" | "unreachable";
 
 export interface VersionReport {
   /** The write that created the version, such as `n1:2`, or the ballot that it was accepted in. */
@@ -63,7 +63,6 @@ const STATE_PHRASES: Readonly<Record<Exclude<ReplicaState, "current">, string>> 
   rebuilding: "is rebuilding its data, and serves no reads of the key yet",
   unreadable: "cannot read its copy",
   unreachable: "is unreachable",
-  unsupported: "runs an older release, which cannot report its versions",
 };
 
 /** The column titles for the `clock` of a replica, and for that of a version. */

@@ -100,7 +100,7 @@ export class ClockWatch {
 
   /** Performs step 3 for one node. */
   askIfSilent(node: NodeId): void {
-    if (!this.#isRecent(node) && this.#sendsTime(node)) this.#sendTime(node, true);
+    if (!this.#isRecent(node)) this.#sendTime(node, true);
   }
 
   /**
@@ -138,8 +138,8 @@ export class ClockWatch {
 
   #sendRegularly(): void {
     const members = this.#parts.listMembers();
-    this.#members = members.filter((node) => this.#sendsTime(node));
-    for (const node of this.#members) {
+    this.#members = members;
+    for (const node of members) {
       this.#sendTime(node, this.#peers.get(node)?.lastInterval !== this.#interval);
     }
     for (const node of this.#peers.keys()) if (!members.includes(node)) this.#peers.delete(node);
@@ -153,8 +153,6 @@ export class ClockWatch {
     if (leftMs <= 0) this.stopWaiting();
     if (!this.#isStarting) return;
     this.#parts.runtime.timers.after(START_RETRY_MS, () => {
-      // Only a connection reveals the release of a node.
-      this.#members = this.#members.filter((node) => this.#sendsTime(node));
       this.#update();
       if (this.#isStarting) for (const node of this.#members) this.askIfSilent(node);
       this.#askWhileStarting(leftMs - START_RETRY_MS);
@@ -164,10 +162,6 @@ export class ClockWatch {
   #sendTime(to: NodeId, isQuestion: boolean): void {
     const { runtime, send } = this.#parts;
     send(to, encodeAs(integer, Math.max(0, Math.floor(runtime.clock.wallMs()))), isQuestion);
-  }
-
-  #sendsTime(node: NodeId): boolean {
-    return this.#parts.runtime.network.connections?.isEarlierRelease?.(node) !== true;
   }
 
   #isRecent(node: NodeId): boolean {

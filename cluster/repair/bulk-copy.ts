@@ -88,7 +88,6 @@ async function copyFromSource(
 ): Promise<boolean> {
   const remote = openRemote(source, partitions[0]!);
   const { local, counts } = remote;
-  if (!remote.takesOffers) return false;
   const requestPage = (after: Uint8Array | undefined, keysOnly: boolean): Promise<Page> =>
     remote.request("scan", { partitions, after, keysOnly });
   let next: Promise<Page> | undefined;

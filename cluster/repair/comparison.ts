@@ -18,7 +18,7 @@
 //  4. Versions. Request the keys and hashes at the suspect positions. For each key that still
 //     differs, offer the outline of the local versions. `exchange` and `pull` receive the peer's
 //     versions unless they are older, and merge them; `exchange` and `give` send the local versions
-//     if the peer wants them. With an earlier release, the versions travel without an offer.
+//     if the peer wants them.
 //
 // A `pull` into a partition that is nearly empty, despite bulk-copy.ts, copies everything page by
 // page before step 1. If it is interrupted, the next pull continues with step 1, so no progress has
@@ -112,7 +112,7 @@ async function exchange(
   // The name differs from those of nodes, and from those of the exchanges with other peers.
   const holder = `${nodeId} with ${remote.node}`;
   const claimOnPeer = async (leaseMs: number): Promise<boolean> =>
-    !remote.takesOffers || (await remote.request("claim", { leaseMs })).isGranted;
+    (await remote.request("claim", { leaseMs })).isGranted;
   for (let attempt = 0; attempt < CLAIM_ATTEMPTS; attempt++) {
     const root = await requestRoot(remote);
     if (isRootEqual(remote, root)) return "equal";
@@ -391,10 +391,6 @@ async function receiveVersions(
   differences: readonly Difference[],
   fetches: boolean,
 ): Promise<readonly Difference[]> {
-  if (!remote.takesOffers) {
-    if (fetches) await fetchVersions(remote, differences);
-    return differences;
-  }
   const wanted = differences.filter(({ peerHash }) => peerHash === NO_HASH);
   const offered = differences.filter(({ peerHash }) => peerHash !== NO_HASH);
   const keys = offered.map(({ key }) => key);
@@ -434,11 +430,11 @@ function tryCreateOutline(versions: FoundVersions): FoundVersions {
 /** Resolves to the number of keys that failed. */
 type VersionsReceiver = (versions: readonly KeyVersions[]) => Promise<number>;
 
-/** Fetches the peer's versions of the keys. By default it merges them, which updates the index. */
+/** Fetches the peer's versions of the keys. */
 async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
-  receive: VersionsReceiver = (versions) => mergeAll(remote.local, versions),
+  receive: VersionsReceiver,
 ): Promise<void> {
   const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
   for (let first = 0; first < wanted.length;) {

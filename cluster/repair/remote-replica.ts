@@ -89,11 +89,6 @@ export class RemoteReplica {
     this.#startMs = local.runtime.clock.nowMs();
   }
 
-  /** Whether the peer understands `claim`, `offer` and `scan`, unlike earlier releases. */
-  get takesOffers(): boolean {
-    return this.local.runtime.network.connections?.lacksOffers?.(this.node) !== true;
-  }
-
   /**
    * Sends a request and returns the response. Throws ComparisonEndedError if there is no response.
    */

@@ -449,9 +449,5 @@ function describeClockRefusal(refuser: NodeId, wrongClocks: readonly WrongClock[
     const problem = wrongClocks.map(describeWrongClock).join(", and ");
     return `${problem}; correct the wrong clock, and retry`;
   }
-  // Earlier releases do not report their clocks, and refuse every timestamp in the future.
-  return (
-    `${refuser} refused the write, because a clock is or was wrong; synchronise the clocks of ` +
-    `all nodes, and upgrade ${refuser} if it runs an earlier release`
-  );
+  return `${refuser} refused the write, because a clock is or was wrong; synchronise all clocks`;
 }

@@ -81,7 +81,7 @@ export class RollbackWatch {
       watch,
       dir: path.join(dir, PEERS_FOLDER),
       reply: (to, store, reply, replaced) => {
-        parts.send(to, store, encodeReply(reply, this.#process, this.#trace(to, replaced)));
+        parts.send(to, store, encodeReply(reply, this.#process, this.#trace(replaced)));
       },
     });
     this.#generations = new Generations({
@@ -127,7 +127,7 @@ export class RollbackWatch {
       isNew: isNew && !origin.isFromSnapshot,
       silent: this.#silent,
       send: (to, offer) =>
-        send(to, name, encodeOffer(offer, this.#process, this.#trace(to, history.replaced))),
+        send(to, name, encodeOffer(offer, this.#process, this.#trace(history.replaced))),
     });
     try {
       // An earlier release removes the count after a ring change, like any key of other voters.
@@ -250,12 +250,8 @@ export class RollbackWatch {
     return this.#peers.close();
   }
 
-  /** Returns the ancestry of a store, or undefined if the receiver's release has no generations. */
-  #trace(to: NodeId, replaced: readonly number[]): Ancestry | undefined {
-    const { network, probes } = this.#parts.runtime;
-    if (network.connections?.lacksGenerations?.(to) || probes.isPlanted("ancestry-withheld")) {
-      return undefined;
-    }
+  #trace(replaced: readonly number[]): Ancestry | undefined {
+    if (this.#parts.runtime.probes.isPlanted("ancestry-withheld")) return undefined;
     const { current } = this.#generations;
     return { generation: current === undefined ? [] : [current], replaced };
   }

@@ -130,7 +130,7 @@ export class StoreStamp {
   admits(node: NodeId): boolean {
     if (this.#isOpenToAll) return true;
     if (this.#rollback !== undefined) return false;
-    if (this.#peers.get(node)?.known !== undefined || this.#lacksStamps(node)) return true;
+    if (this.#peers.get(node)?.known !== undefined) return true;
     if (this.#isActive) this.#offerIfDue(node);
     return this.#parts.runtime.probes.isPlanted("rollback-checked-late");
   }
@@ -154,7 +154,7 @@ export class StoreStamp {
 
   /** Offers the stamp to a node that is about to learn of a vote. */
   announceVotes(node: NodeId): void {
-    if (node === this.#parts.runtime.nodeId || this.#lacksStamps(node)) return;
+    if (node === this.#parts.runtime.nodeId) return;
     if (this.#getPeer(node).offeredVotes < this.#parts.history.stamp.votes) this.#offer(node);
   }
 
@@ -162,7 +162,7 @@ export class StoreStamp {
   announce(): void {
     if (!this.#isActive) return;
     const { stamp } = this.#parts.history;
-    const behind = this.#listMembers().filter((node) => {
+    const behind = this.#parts.listMembers().filter((node) => {
       return !isSameStamp(stamp, this.#peers.get(node)?.saved);
     });
     for (const node of behind) this.#offer(node);
@@ -181,7 +181,7 @@ export class StoreStamp {
   /** Whether every member would detect a rollback that undid a change from before this time. */
   isKnownSince(timeMs: number): boolean {
     const { ticks } = this.#parts.history.stamp;
-    return this.#listMembers().every((node) => {
+    return this.#parts.listMembers().every((node) => {
       const saved = this.#getSaved(node);
       if (saved === undefined) return false;
       const changedMs = this.#changedMsByTicks.get(saved.ticks);
@@ -253,15 +253,7 @@ export class StoreStamp {
   }
 
   #listUninformed(): NodeId[] {
-    return this.#listMembers().filter((node) => this.#getSaved(node) === undefined);
-  }
-
-  #listMembers(): NodeId[] {
-    return this.#parts.listMembers().filter((node) => !this.#lacksStamps(node));
-  }
-
-  #lacksStamps(node: NodeId): boolean {
-    return this.#parts.runtime.network.connections?.isEarlierRelease?.(node) === true;
+    return this.#parts.listMembers().filter((node) => this.#getSaved(node) === undefined);
   }
 
   #getPeer(node: NodeId): Peer {

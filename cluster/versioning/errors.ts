@@ -3,9 +3,8 @@
 /**
  * - `VERSION_STATE`: stored or received bytes are not a valid set of versions. Has `position`.
  * - `VERSION_CONTEXT`: the given bytes or text are not a valid context. Has `position`.
- * - `VERSION_CLOCK_DRIFT`: thrown only by earlier releases, for a timestamp from the future.
  */
-export type VersioningErrorCode = "VERSION_STATE" | "VERSION_CONTEXT" | "VERSION_CLOCK_DRIFT";
+export type VersioningErrorCode = "VERSION_STATE" | "VERSION_CONTEXT";
 
 export class VersioningError extends Error {
   readonly code: VersioningErrorCode;

@@ -205,7 +205,7 @@ export const Status = {
   siblings: 3,
   /** The replica's ring has a different epoch. */
   epoch: 4,
-  /** The replica's clock is wrong. In earlier releases: a timestamp is too far ahead of it. */
+  /** The replica's clock is wrong. */
   clock: 5,
   /** The keyspace is unknown, the request is malformed, or a fallback stores no hints. */
   refused: 6,
@@ -293,7 +293,7 @@ export interface PayloadMessage {
  * - `plan`: changes of the ring, that is, of which nodes own which keys
  * - `membership`: the members of the cluster, and which of them are up
  * - `scaling`: load reports for the autoscaler
- * - `stamp`: the stamps that reveal a restored store; earlier releases lack this and the next kinds
+ * - `stamp`: the stamps that reveal a restored store
  * - `clock`: the wall clock of a node
  * - `rebuilding`: asks a client to prefer other coordinators; the payload is empty
  */

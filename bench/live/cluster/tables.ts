@@ -38,19 +38,11 @@ ${move && html`<span class="mark">${move}</span>`}<small>${since}</small>`,
       return compactionFailures.map((why) => `Compactions fail on ${node}: ${why}`);
     }),
   ].map((text) => html`<p class="notice">${text}</p>`);
-  const note = noteNodes(view, isOlder, (ids) => {
-    const subject = conjugate(ids, "runs", "run");
-    return `${subject} an earlier release, which reports no requests, repairs or targets of hints.`;
-  });
-  return html`${table}${failures}${note}`;
+  return html`${table}${failures}`;
 }
 
 function formatAge(ms: number): string {
   return ms < 120_000 ? `${Math.floor(ms / 1000)} s` : `${formatCount(ms / 60_000)} min`;
-}
-
-function isOlder({ status }: NodeView): boolean {
-  return status?.activity === null;
 }
 
 function noteNodes(

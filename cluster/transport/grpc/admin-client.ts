@@ -95,11 +95,8 @@ export class AdminClient {
     return this.#call("InspectKey", request, timeoutMs);
   }
 
-  /** Does nothing on a node of an earlier release, which takes its snapshot without a round. */
   async prepareSnapshot(name: string, round: number): Promise<void> {
-    await this.#call("PrepareSnapshot", { name, round }).catch((error: Error) => {
-      if ((error.cause as ServiceError).code !== status.UNIMPLEMENTED) throw error;
-    });
+    await this.#call("PrepareSnapshot", { name, round });
   }
 
   snapshot(name: string, round?: SnapshotRound): Promise<object> {

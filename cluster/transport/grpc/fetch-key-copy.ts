@@ -15,15 +15,8 @@ export async function fetchKeyCopy(
   node: NodeId,
   request: KeyCopyRequest,
 ): Promise<KeyCopy | MissingCopy> {
-  let hasStarted = false;
   try {
-    const copy = await admin.inspectKey(request, TIMEOUT_MS).catch(async (error) => {
-      if (getStatus(error) !== status.UNIMPLEMENTED) throw error;
-      // A starting node has no methods yet, whereas an older release lacks only this one.
-      await admin.ring(TIMEOUT_MS);
-      hasStarted = true;
-      return admin.inspectKey(request, TIMEOUT_MS);
-    });
+    const copy = await admin.inspectKey(request, TIMEOUT_MS);
     if (copy.node !== node) return { state: "unreachable", reason: `${copy.node} has its address` };
     return copy.failure === "" ? copy : { state: "unreadable", reason: copy.failure };
   } catch (error) {
@@ -31,7 +24,6 @@ export async function fetchKeyCopy(
     const code = getStatus(error);
     const isRefused = code === status.UNAUTHENTICATED || code === status.PERMISSION_DENIED;
     if (isRefused || error.code === "CLUSTER_LIMIT") throw error;
-    if (code === status.UNIMPLEMENTED && hasStarted) return { state: "unsupported" };
     const state = error.code === "CLUSTER_KEYSPACE" ? "unreadable" : "unreachable";
     // The advice about addresses and TLS is left out, since the cluster has supplied the address.
     const reason = /connect E[A-Z]+ \S+(?=: )/.exec(error.message)?.[0] ?? error.message;

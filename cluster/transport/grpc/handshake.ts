@@ -174,12 +174,12 @@ export function readGreeting(metadata: Metadata): Greeting | string {
   const sinceMs = Number(readField("since"));
   if (!NODE_NAME.test(node) || !Number.isSafeInteger(sinceMs))
     return "the peer's greeting has no valid node name or start time";
+  if (readField("stamps") !== "2" || readField("offers") === "") {
+    return `${node} runs a release before a7e8d31: upgrade all nodes and clients to a7e8d31 first`;
+  }
   const greeting = { cluster: readField("cluster"), node, address: readField("address"), sinceMs };
   return {
     ...greeting,
-    ...(readField("stamps") === "" && { isEarlierRelease: true }),
-    ...(readField("stamps") === "1" && { lacksGenerations: true }),
-    ...(readField("offers") === "" && { lacksOffers: true }),
     ...(readField("finished-writes") === "" && { lacksFinishedWrites: true }),
   };
 }

@@ -73,9 +73,6 @@ export class GrpcNetwork implements NodeNetwork {
       this.#onLost = handler;
     },
     isCongested: (peer) => this.#peers.get(peer)?.isCongested === true,
-    isEarlierRelease: (node) => this.#peers.get(node)?.isEarlierRelease === true,
-    lacksOffers: (node) => this.#peers.get(node)?.lacksOffers === true,
-    lacksGenerations: (node) => this.#peers.get(node)?.lacksGenerations === true,
   };
 
   constructor(parts: GrpcNetworkParts) {
@@ -234,9 +231,6 @@ export class GrpcNetwork implements NodeNetwork {
       return;
     }
     const peer = this.#peers.get(other.node) ?? this.#createPeer(other.node);
-    peer.isEarlierRelease = other.isEarlierRelease === true;
-    peer.lacksOffers = other.lacksOffers === true;
-    peer.lacksGenerations = other.lacksGenerations === true;
     const current = peer.link;
     const isRace =
       current !== undefined &&

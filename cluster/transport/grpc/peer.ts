@@ -25,9 +25,6 @@ export class Peer {
   /** No stream is opened before this time. */
   retryAtMs = 0;
   failures = 0;
-  isEarlierRelease = false;
-  lacksOffers = false;
-  lacksGenerations = false;
   dropped = 0;
   /** Whether the peer is in the network's list of peers to flush. */
   isFlushScheduled = false;

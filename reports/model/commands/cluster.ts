@@ -122,7 +122,7 @@ const replicaListSchema = z
       role: z.enum(["primary", "pending", "stand-in"]),
       state: z.enum([
         ...(["current", "behind", "conflict", "rebuilding"] as const),
-        ...(["unreadable", "unreachable", "unsupported"] as const),
+        ...(["unreadable", "unreachable"] as const),
       ]),
       reason: z.string().optional(),
       epoch: z.int().nullable(),

@@ -173,7 +173,7 @@ test("the absence of a key is claimed only for the nodes that were compared", ()
 test("before any write, only a node that is down in a sloppy quorum has a stand-in", () => {
   const sloppy = { quorum: "sloppy" } as const;
   expect(compare(sloppy, [{}, DOWN]).standIns).toMatchObject([{ node: OTHER, standsInFor: [B] }]);
-  expect(compare(sloppy, [{}, { state: "unsupported" }]).standIns).toEqual([]);
+  expect(compare(sloppy, [{}, { state: "unreadable" }]).standIns).toEqual([]);
   expect(compare({}, [{}, DOWN]).standIns).toEqual([]);
 });
 

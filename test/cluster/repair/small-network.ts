@@ -59,8 +59,6 @@ export interface NetworkOptions {
   readonly tokens?: readonly number[];
   readonly durability?: Durability;
   readonly bytesPerSecond?: number;
-  /** Whether each node takes its peers to be of an earlier release. */
-  readonly lacksOffers?: boolean;
   /** Whether the engine of the index delays its reads and writes. */
   readonly isIndexDelayed?: boolean;
   /** Changes the behaviour of each engine that a node opens. */
@@ -115,7 +113,6 @@ export class SmallNetwork {
         connections: {
           getOneWayMs: () => 0,
           onLost: () => {},
-          lacksOffers: () => this.#options.lacksOffers === true,
         },
       },
       probes: {

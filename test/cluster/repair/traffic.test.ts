@@ -63,12 +63,6 @@ describe("a stale replica that all its peers compare at once", () => {
       }
     },
   );
-
-  test("is repaired without the new requests if the peers are of an earlier release", async () => {
-    const { kinds } = await repair({ seed: 1, lacksOffers: true });
-    const requests = [...kinds].filter((kind) => !kind.endsWith("Answer")).sort();
-    expect(requests).toEqual(["fetch", "list", "look", "push", "sums"]);
-  });
 });
 
 test("the claim of a node that has died expires", async () => {
@@ -84,8 +78,8 @@ test("the claim of a node that has died expires", async () => {
 });
 
 describe.each(["lsm", "hashlog"])("a copy in bulk from %s", (engine) => {
-  async function prepare(lacksOffers = false) {
-    const nodes = await openNodes({ seed: 1, engine, lacksOffers });
+  async function prepare() {
+    const nodes = await openNodes({ seed: 1, engine });
     const { network, a, b, c } = nodes;
     await write(2400, "v", a, b);
     const wanted = network.partitions.slice(0, 3);
@@ -123,11 +117,5 @@ describe.each(["lsm", "hashlog"])("a copy in bulk from %s", (engine) => {
     await copy((fraction) => fraction > 0.6 && network.nodes.delete("a"));
     expect(new Set(network.events.map(({ peer }) => peer))).toEqual(new Set(["a", "b"]));
     expect([c.merges, c.index.keys]).toEqual([wantedKeys, wantedKeys]);
-  });
-
-  test("is not requested from an earlier release", async () => {
-    const { kinds, copy } = await prepare(true);
-    await copy(() => {});
-    expect([...kinds]).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { CHANNEL_OPTIONS } from "../../../cluster/transport/grpc/dial.ts";
-import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
+import { encodeGreeting, readGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 
 const GRPC_HEADERS = { te: "trailers", "content-type": "application/grpc" };
@@ -141,3 +141,10 @@ const HEADERS = Buffer.concat([
     ],
   ),
 ]);
+
+test.each(["stamps", "offers"])("a peer whose release lacks %s is told to upgrade", (feature) => {
+  const greeting = encodeGreeting({ cluster: "c", node: "b", address: "h:1", sinceMs: 1 });
+  expect(readGreeting(greeting)).toMatchObject({ node: "b" });
+  greeting.remove(`ringbench-${feature}`);
+  expect(readGreeting(greeting)).toContain("upgrade all nodes and clients to a7e8d31 first");
+});

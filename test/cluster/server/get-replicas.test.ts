@@ -5,12 +5,11 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
-import { Server, ServerCredentials, type ServiceDefinition } from "@grpc/grpc-js";
+import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { inspectKey } from "../../../cluster/inspection/inspect-key.ts";
 import type { KeyReport } from "../../../cluster/inspection/key-report.ts";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
-import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
@@ -250,18 +249,14 @@ test("a stopped replica is unreachable, and other nodes hold its hints", async (
   await expect.poll(listHints, PATIENCE).toContain("n1");
 }, 90_000);
 
-test("a starting node is unreachable, and a node of an older release is unsupported", async () => {
+test("a starting node is unreachable", async () => {
   const server = new Server();
   onTestFinished(() => server.forceShutdown());
   const insecure = ServerCredentials.createInsecure();
   await new Promise((resolve) => server.bindAsync(getAddress("n1"), insecure, resolve));
   const starting = { state: "unreachable", reason: "it is still starting" };
-  expect(findN1(await findKeyOfN1("dvv"))).toMatchObject(starting);
-  server.addService(PROTO["ringbench.v1.Admin"] as ServiceDefinition, {
-    ring: (_: unknown, done: (error: null, response: object) => void) => done(null, {}),
-  });
   const report = await findKeyOfN1("dvv");
-  expect(findN1(report)?.state).toBe("unsupported");
+  expect(findN1(report)).toMatchObject(starting);
   expect(report.notes).toContain("n1 could not be compared, and may hold something newer.");
 }, 60_000);
 

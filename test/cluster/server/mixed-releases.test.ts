@@ -24,7 +24,7 @@ import {
   repairThirdNode,
 } from "./loaded-group.ts";
 
-const RELEASE = "081efee7";
+const RELEASE = "a7e8d315";
 const SHAPE = { keys: 2000, valueBytes: 1000 };
 
 async function issueIdentities() {

@@ -122,13 +122,12 @@ describe("the cluster's page", () => {
     expect(text).toContain("The ownership epoch is 1 on n1; 2 on n3.");
   });
 
-  test("names older nodes and mechanisms that are off, and escapes what nodes say", async () => {
+  test("names mechanisms that are off, and escapes what nodes say", async () => {
     const text = await openPage().show({
       n1: { activity: null, hints: { n2: 7 } },
       n2: { activity: { storesHints: false, schedulesAntiEntropy: false } },
       n3: { compactionFailures: ["<img src=x>"] },
     });
-    expect(text).toContain("n1 runs an earlier release");
     expect(text).toContain("unknown 7 – n1: 7");
     expect(text).toContain("Hints are switched off on n2.");
     expect(text).toContain("Automatic anti-entropy is switched off on n2.");
