@@ -70,12 +70,6 @@ export interface NodeParts {
   /** The bandwidth limit for maintenance (hints, transfers, anti-entropy); default 8 MiB/s. */
   readonly upkeepBytesPerSecond?: number;
   /**
-   * Whether the ring's current and next voters exchange disk ids before the step `switch`. Without
-   * that, losing one early in that step blocks every vote, including `declareGone`, until it
-   * restarts. Default: true.
-   */
-  readonly greetsNextVoters?: boolean;
-  /**
    * Whether the node asks its peers if its folder has gone back in time, or its clock is wrong.
    * Default: true. A benchmark in virtual time has neither fault.
    */

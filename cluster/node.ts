@@ -121,8 +121,7 @@ export class ClusterNode {
         if (this.#autoscaler?.isDismissed === true)
           return "it has been dismissed by the autoscaler, and will stop soon";
         if (this.#serving === undefined) return "it is still starting";
-        const canVote =
-          parts.greetsNextVoters === false || this.#planning.greetNextVoters(ownership);
+        const canVote = this.#planning.greetNextVoters(ownership);
         const voterReason = canVote ? undefined : "it has not reached all voters yet";
         return this.#serving.findBusyReason(ownership) ?? voterReason;
       },

@@ -7,11 +7,9 @@ import { hasFormerClients } from "../../../reports/analysis/client-method.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
-import { listTraces } from "../../plan/user-code.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import { makeFolders } from "../../system/data-dir.ts";
 import { checkReportFolder } from "../../system/folders.ts";
-import { findMapping } from "../../system/input/trace-source.ts";
 import { removeFolders } from "../../system/process/resources.ts";
 import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
@@ -66,21 +64,6 @@ export function statFiles(paths: readonly string[]) {
     const stats = fs.statSync(path);
     return stats.isFile() ? { path, sizeBytes: stats.size, modifiedMs: stats.mtimeMs } : [];
   });
-}
-
-/**
- * Earlier releases identified the trace of `engines` by its size and time. Returns the plan in that
- * form if the directory has such a journal, and otherwise undefined.
- */
-function toFormerPlan(plan: JournalPlan, traces: readonly string[], out: string) {
-  type Spec = { readonly inputs?: { readonly files?: readonly { readonly path: string }[] } };
-  const [first] = (readJournalPlan(out)?.spec as Spec | undefined)?.inputs?.files ?? [];
-  const { inputs }: Spec = plan.spec ?? {};
-  if (first === undefined || inputs?.files === undefined || !traces.includes(first.path)) return;
-  // Those releases replayed other commands of a Redis capture.
-  if (findMapping(first.path) !== undefined) return;
-  const files = [...statFiles([first.path]), ...inputs.files];
-  return { ...plan, runs: undefined, spec: { ...plan.spec, inputs: { ...inputs, files } } };
 }
 
 /**
@@ -160,10 +143,9 @@ export class Resume {
     checkResumableFolder(out);
     const createdFolders = makeFolders(out);
     defer(() => removeFolders(createdFolders));
-    const former = toFormerPlan(plan, listTraces(runs), out);
-    const code = hashInputs(engines, former ? [] : (plan.runs ?? runs));
-    const redaction = new JournalRedaction({ runs, spec: (former ?? plan).spec, code });
-    const journal = Journal.open(nodeFileSystem, out, former ?? plan, code, redaction);
+    const code = hashInputs(engines, plan.runs ?? runs);
+    const redaction = new JournalRedaction({ runs, spec: plan.spec, code });
+    const journal = Journal.open(nodeFileSystem, out, plan, code, redaction);
     if (journal === undefined) {
       throw new UsageError(
         `--out ${out} contains the runs of another experiment or another version; use ` +

@@ -34,7 +34,7 @@ export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
 /** The node options that are passed on. `upkeepBytesPerSecond` limits maintenance traffic. */
 type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
-  | ("hints" | "membership" | "autoscale" | "onEvent" | "greetsNextVoters")
+  | ("hints" | "membership" | "autoscale" | "onEvent")
   | ("consultsPeers" | "storesHints");
 
 export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {

@@ -27,7 +27,7 @@ interface NodeReport {
   readonly skipped: readonly string[];
 }
 
-type NodeTask = (admin: AdminClient, node: string, survey: MemberSurvey) => Promise<NodeReport>;
+type NodeTask = (admin: AdminClient, node: string) => Promise<NodeReport>;
 
 export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const repair = new Command("repair")
@@ -52,10 +52,10 @@ async function runOnNodes(
   const { cluster, node, members } = survey.status;
   const reports: NodeReport[] = await Promise.all(
     !isAll
-      ? [target.call((admin) => task(admin, node, survey))]
+      ? [target.call((admin) => task(admin, node))]
       : members.map(async ({ id, address }) => {
           if (survey.down.includes(id)) return { done: [], skipped: [`${id}, which is down`] };
-          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id, survey));
+          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id));
         }),
   );
   const skipped = reports.flatMap((report) => report.skipped).map((text) => `skipped ${text}`);
@@ -66,13 +66,13 @@ async function runOnNodes(
 }
 
 function createRepairTask(context: CliContext, waits: boolean): NodeTask {
-  return async (admin, node, { down }) => {
+  return async (admin, node) => {
     const started = await admin.repair();
     const response = waits ? await waitForRepair(context, admin, node, started) : started;
     const state = waits
       ? "has repaired its replicas"
       : "has started to repair its replicas in the background";
-    return describeRepair(node, response, down, `${node} ${state}`);
+    return describeRepair(node, response, `${node} ${state}`);
   };
 }
 
@@ -139,17 +139,11 @@ async function checkReplicas(
   }
 }
 
-function describeRepair(
-  node: string,
-  response: StartedRepair,
-  down: readonly string[],
-  started: string,
-): NodeReport {
-  // A node of an earlier release sends an empty response, and registers have no anti-entropy.
+function describeRepair(node: string, response: StartedRepair, started: string): NodeReport {
+  // Registers have no anti-entropy.
   if (response.peers.length === 0) {
-    const skipped = down.map((id) => `all that ${node} shares with ${id}, which is down`);
     const idle = `${node} has nothing to compare: its keys are linearizable, or have one replica`;
-    return { done: [response.node === "" ? started : idle], skipped };
+    return { done: [idle], skipped: [] };
   }
   const { peers } = response;
   const compared = [...new Set(peers.filter(({ isUp }) => isUp).map(({ id }) => id))];

@@ -86,19 +86,6 @@ test("engines resumes with a copy of its trace, but not with other content", asy
   expect((await fakeCli(...args)).err, trace).toContain("already done");
 });
 
-test("a journal that has the size and time of its trace resumes if they are the same", async () => {
-  const { args, trace, journal } = await interrupt("old");
-  fs.utimesSync(trace, 1, 1);
-  const [header, ...lines] = fs.readFileSync(journal, "utf8").split("\n");
-  const { code: _, ...plan } = JSON.parse(header!);
-  plan.spec.inputs.files = statFiles([trace]);
-  fs.writeFileSync(journal, [JSON.stringify(plan), ...lines].join("\n"));
-  fs.utimesSync(trace, 2, 2);
-  expect((await fakeCli(...args)).err).toContain("another experiment");
-  fs.utimesSync(trace, 1, 1);
-  expect((await fakeCli(...args)).err).toContain("already done");
-});
-
 test("a result is repeated with the same part of its trace, and only with that trace", async () => {
   const trace = writeTrace("again.csv", "a");
   const [first, second, third] = ["first", "second", "third"].map((name) => path.join(dir, name));

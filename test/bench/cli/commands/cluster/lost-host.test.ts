@@ -8,7 +8,6 @@ import { parse } from "yaml";
 import { Planning } from "../../../../../cluster/ownership/planning.ts";
 import type { NodeProcess } from "../../../../../cluster/server/node-process.ts";
 import { Serving } from "../../../../../cluster/serving.ts";
-import { AdminClient } from "../../../../../cluster/transport/grpc/admin-client.ts";
 import { startSingleNode } from "../../../../cluster/server/single-node.ts";
 import { reserveClusterPorts, stopAllClusters } from "../../../../support/cluster.ts";
 import { type CliOutcome, cli } from "../../run-cli.ts";
@@ -81,8 +80,6 @@ afterEach(async () => {
 
 test("the messages lead from a join that waits for a lost host to its replacement", async () => {
   await stop("n1");
-  // This is the response of a node of an earlier release.
-  vi.spyOn(AdminClient.prototype, "repair").mockResolvedValue({ node: "", peers: [] });
   expect(await run("repair")).toMatchObject({
     exit: 2,
     out: expect.stringMatching(/skipped .* n1/),
