@@ -237,7 +237,8 @@ interface WorkloadSettings {
    */
   readonly operations?: OneOrMore<number | string> | undefined;
   /**
-   * Warm-up operations to run before measuring. Default: 5 % of the operations, at most 20,000.
+   * Warm-up operations to run before measuring. Default: 5 % of the operations, at most 20,000;
+   * 20,000 in a timed run.
    */
   readonly warmup?: OneOrMore<number | string> | undefined;
   /**

@@ -60,7 +60,8 @@ export function formatPlanSummary(
   const repeats = runs.reduce((max, { repeat }) => Math.max(max, repeat), 0);
   const settings = runs.filter(({ repeat }) => repeat === 1).length;
   const hasEqualRepeats = runs.length === settings * repeats;
-  const times = `${hasEqualRepeats ? "each" : "up to"} ${formatCount(repeats)} times, interleaved`;
+  const order = settings > 1 ? ", interleaved" : "";
+  const times = `${hasEqualRepeats ? "each" : "up to"} ${formatCount(repeats)} times${order}`;
   const done = runs.length - remaining.length;
   const estimate = formatRoughly(remainingMs);
   return [

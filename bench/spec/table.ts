@@ -232,7 +232,7 @@ const workload = settings({
   warmup: setting(oneOrMore(count({ min: 0 })).exactOptional(), {
     flag: "--warmup <n>",
     text: "Warm-up operations to run before measuring.",
-    default: "5 % of the operations, at most 20,000",
+    default: "5 % of the operations, at most 20,000; 20,000 in a timed run",
   }),
   warmupTime: setting(oneOrMore(duration({ min: 1, max: 86_400_000 })).exactOptional(), {
     flag: "--warmup-time <time>",

@@ -3,6 +3,7 @@
 
 import { formatBytes, formatCount } from "../format.ts";
 import type { Row } from "../model/result.ts";
+import { getStore } from "../stored/rows.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./metrics/latencies.ts";
 import { DISK_BYTES, hasWrites, type Metric } from "./metrics/metrics.ts";
@@ -78,7 +79,10 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   // A store with fewer records or deletes than planned is smaller, and may be faster too.
   const { stoppedIn } = row.ageing ?? {};
   if (stoppedIn) problems.push(createIncomparableProblem(`${stoppedIn} was stopped`));
-  const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
+  const isBeforeCompaction =
+    metric.needsCompacted &&
+    metric.read(row) !== undefined &&
+    !isMeasuredAfterCompactions(row, metric);
   add(
     "compactions behind",
     isBeforeCompaction && hasCompactionBacklog(row) && "compactions were behind",
@@ -226,4 +230,13 @@ function hasCompactionBacklog({
   return [stats, ...samples.map((sample) => sample.stats)].some(({ compactionDebtBytes }) => {
     return Number(compactionDebtBytes ?? 0) > DEBT_FRACTION_MAX * records * valueBytes;
   });
+}
+
+/** Returns undefined if every run has a value. */
+export function describeMissingMetric(rows: readonly Row[], metric: Metric): string | undefined {
+  const row = rows.find((each) => !Number.isFinite(metric.read(each)));
+  if (row === undefined) return undefined;
+  const isUncounted = getStore(row).engine === "rocksdb-native" && !row.stats.bytesWritten;
+  const fix = isUncounted ? "; rocksdb-native counts its work only with statistics=true" : "";
+  return `a run did not record ${metric.name}${fix}`;
 }

@@ -174,6 +174,8 @@ describe("the ratio of the medians", () => {
     ["start", chosen, () => printStart(chosen)],
   ])("follows a paired ratio of %s that is far from it", (_, result, print) => {
     for (const text of [print().replace(/\s+/g, " "), readReport(result)])
-      expect(text).toMatch(/1\.85.{0,140}(aired runs,|each round;) the medians give (A )?1\.43/);
+      expect(text).toMatch(
+        /1\.85.{0,180}(aired runs,|by trial;) the medians (alone )?give (A )?1\.43/,
+      );
   });
 });

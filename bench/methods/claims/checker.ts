@@ -26,7 +26,11 @@ import {
   poolNoise,
   restoreSamples,
 } from "../../../reports/analysis/statistics/noise.ts";
-import { findRowProblems, NO_COST_PROFILE } from "../../../reports/analysis/validity.ts";
+import {
+  describeMissingMetric,
+  findRowProblems,
+  NO_COST_PROFILE,
+} from "../../../reports/analysis/validity.ts";
 import { formatCount, formatDigits } from "../../../reports/format.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -284,8 +288,8 @@ function findObstacle({ rows }: Cell, metric: Metric): Outcome | undefined {
     const { reason, cause, wrongWork } = problem;
     return { ...createUndecided(reason), ...(wrongWork && { failedCheck: cause }) };
   }
-  if (rows.every((row) => Number.isFinite(metric.read(row)))) return undefined;
-  return { ...createUndecided(`a run did not record ${metric.name}`), lacks: "metric" };
+  const missing = describeMissingMetric(rows, metric);
+  return missing === undefined ? undefined : { ...createUndecided(missing), lacks: "metric" };
 }
 
 /** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */

@@ -44,3 +44,8 @@ export interface RowContext<Finding> extends CheckContext {
   readonly run: PlannedRun;
   readonly finding: Finding | undefined;
 }
+
+/** Gives the load of a run to `null`, which answers every read, and so needs no records. */
+export function toControlRun({ memoryBytes: _, explain: __, ...run }: PlannedRun): PlannedRun {
+  return { ...run, engine: "null", engineSettings: {}, finds: "empty", isAged: false, cold: false };
+}

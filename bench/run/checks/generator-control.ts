@@ -8,7 +8,7 @@ import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generato
 import type { Row } from "../../../reports/model/result.ts";
 import { isLatenessSignificant } from "../../measure/loops/lateness.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import type { Check, RowContext } from "./check.ts";
+import { type Check, type RowContext, toControlRun } from "./check.ts";
 
 /** A constant load shows the generator's lateness within this time. */
 const CONTROL_SECONDS_MAX = 2;
@@ -32,18 +32,9 @@ async function chargeOwnDelays(row: Row, { run, trial, runAside }: RowContext<un
   return { ...row, loop: { ...loop, ...uncertainty, invalid: false } };
 }
 
-function planControl({ memoryBytes: _, explain: __, ...run }: PlannedRun): PlannedRun {
+function planControl(run: PlannedRun): PlannedRun {
   const { offer, workload } = run;
   const isConstant = offer.kind === "open" && !offer.change && offer.speed === undefined;
   const seconds = Math.min(workload.seconds ?? CONTROL_SECONDS_MAX, CONTROL_SECONDS_MAX);
-  return {
-    ...run,
-    engine: "null",
-    engineSettings: {},
-    workload: isConstant ? { ...workload, seconds } : workload,
-    // `null` answers every read, so it needs no records.
-    finds: "empty",
-    isAged: false,
-    cold: false,
-  };
+  return { ...toControlRun(run), workload: isConstant ? { ...workload, seconds } : workload };
 }

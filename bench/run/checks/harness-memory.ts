@@ -10,7 +10,7 @@ import { pickAccess } from "../../plan/access.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { readGateOrder } from "../../system/gate-link.ts";
 import { toPlainReads } from "../memory-limits.ts";
-import type { Check, CheckContext } from "./check.ts";
+import { type Check, type CheckContext, toControlRun } from "./check.ts";
 
 /** The generator allocates nothing per operation, so it has all of its memory by then. */
 const CONTROL_SECONDS = 0.15;
@@ -67,18 +67,12 @@ async function runControl(measured: readonly PlannedRun[], { listAside }: CheckC
     .catch(() => []);
 }
 
-function planControl({ memoryBytes: _, explain: __, ...run }: PlannedRun): PlannedRun {
+function planControl(run: PlannedRun): PlannedRun {
   const seconds = Math.min(run.workload.seconds ?? CONTROL_SECONDS, CONTROL_SECONDS);
   return {
-    ...run,
+    ...toControlRun(run),
     clients: countControlClients(run),
-    engine: "null",
-    engineSettings: {},
     workload: { ...run.workload, seconds, warmupOperations: 0 },
-    // `null` answers every read, so it needs no records.
-    finds: "empty",
-    isAged: false,
-    cold: false,
     waitForCompactions: false,
   };
 }

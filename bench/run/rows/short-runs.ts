@@ -22,8 +22,11 @@ export function describeShortRuns(
   const short = timed.filter(({ elapsedNs }) => elapsedNs < RUN_NS_MIN);
   if (short.length === 0) return [];
   const shortest = formatNanoseconds(Math.min(...short.map(({ elapsedNs }) => elapsedNs)));
-  const needed = short.map(({ benchmark }) => (isSteadyWorkload(benchmark) ? "steady" : "fixed"));
-  const advice = [...new Set(needed)].map((kind) => fixes[kind]).join(", and ");
+  const needed = short.map(({ benchmark }) => {
+    if (benchmark === "trace") return "replay more of the trace, or record a longer one";
+    return isSteadyWorkload(benchmark) ? fixes.steady : fixes.fixed;
+  });
+  const advice = [...new Set(needed)].join(", and ");
   const runs = `${short.length} of ${timed.length} runs lasted under 1 s, down to ${shortest}`;
   return [createNote("short-run", `${runs}, which is too short to mean much: ${advice}`)];
 }

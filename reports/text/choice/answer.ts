@@ -87,7 +87,9 @@ export function describeScratchOnly(choice: AnsweredChoice): string[] {
       "No safer engine was shown to qualify. To avoid the risk, use --durability group.",
     ];
   }
-  if (rows.indexOf(safe) < rows.indexOf(fastest) || answer.engines.length === 0) return sentences;
+  const isSlower = rows.indexOf(safe) < rows.indexOf(fastest);
+  const mayWin = fastest.scratchOnly === "passed-over" && !fastest.beaten;
+  if ((isSlower && !mayWin) || answer.engines.length === 0) return sentences;
   return [
     ...sentences,
     fastest.scratchOnly === "accepted"

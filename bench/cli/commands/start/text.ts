@@ -58,7 +58,7 @@ export function formatComparison(
   const pairing =
     medians.length === 0
       ? ""
-      : ` Leads pair the runs of each round; the medians give ${medians.join(", ")}.`;
+      : ` The leads compare trial by trial; the medians alone give ${medians.join(", ")}.`;
   const basis = isCompared ? describeConfidence(all) + pairing : "";
   return [
     ["Thousands of operations/s in YCSB", ...listConditions(rows[0])].join(" · "),

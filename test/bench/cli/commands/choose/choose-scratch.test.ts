@@ -172,3 +172,10 @@ test("start names the fastest engine with its risk, and does not recommend it", 
   expect(marks).toEqual([undefined, undefined]);
   expect(formatStoredChoice(choice)).toMatch(/^Recommended: risky/);
 });
+
+test("the flag is named for an engine that is passed over, but may be as fast", async () => {
+  const changeSpeed = (run: PlannedRun) => (getName(run) === "risky" ? 99 : undefined);
+  const { out, choice } = await measure([], { engines: ["risky", "lsm"], changeSpeed });
+  expect(choice.rows.map(({ engine }) => engine)).toEqual(["lsm", "risky"]);
+  expect(out).toContain("add --allow-scratch");
+});
