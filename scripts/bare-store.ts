@@ -11,7 +11,7 @@ import { Histogram } from "../reports/hdr/histogram.ts";
 import { createWorkloadByName } from "../workloads/catalogue.ts";
 import { OperationKind } from "../workloads/workload.ts";
 
-const PROTO = new URL("../bench/stores/served/etcd/etcd.proto", import.meta.url).pathname;
+const PROTO = new URL("../bench/addons/databases/etcd/etcd.proto", import.meta.url).pathname;
 /** The key prefix and the table name that ringbench's adapters use. */
 const PREFIX = "ringbench:ycsb:";
 const TABLE = "ringbench_ycsb";

@@ -30,7 +30,7 @@ const SHIPPED_FOLDERS = ["engines", "cluster", "workloads", "bench", "reports"];
 const CLI_ENTRY_POINT = "bench/cli/main.js";
 
 /** Benchmark programs in other languages are built in a clone, and Cargo leaves `target`. */
-const NOT_SHIPPED = /^bench\/rivals\/|^engines\/drivers\/sources\/.*\/target\//;
+const NOT_SHIPPED = /^bench\/addons\/rivals\/programs\/|^engines\/drivers\/sources\/.*\/target\//;
 
 /** Sources and documentation are not copied. All other files are assets, read at run time. */
 const NOT_ASSETS = new Set([".ts", ".md"]);

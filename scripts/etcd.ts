@@ -10,7 +10,7 @@ import { Client, credentials, type MethodDefinition, type ServiceDefinition } fr
 import { loadSync } from "@grpc/proto-loader";
 import { systemClock } from "../engines/storage/machine.ts";
 
-const PROTO = fileURLToPath(new URL("../bench/stores/served/etcd/etcd.proto", import.meta.url));
+const PROTO = fileURLToPath(new URL("../bench/addons/databases/etcd/etcd.proto", import.meta.url));
 
 export interface PutMetrics {
   readonly opsPerSec: number;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the format and the warnings of the C, Rust and Go in engines/drivers/, bench/rivals/ and
+# Checks the format and the warnings of the C, Rust and Go in engines/drivers/, bench/addons/rivals/programs/ and
 # the plain programs of scripts/.
 set -eu
 cd "$(dirname "$0")/.."
@@ -12,7 +12,7 @@ export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$temp/target}"
 check_c() { cc -std=gnu23 -fsyntax-only -Wall -Wextra -Werror "$@"; }
 
 # The rivals depend on the crates that have the headers of LMDB and RocksDB.
-metadata=$(cargo metadata --locked --format-version=1 --manifest-path bench/rivals/rust/Cargo.toml)
+metadata=$(cargo metadata --locked --format-version=1 --manifest-path bench/addons/rivals/programs/rust/Cargo.toml)
 lmdb=$(echo "$metadata" | grep -o '/[^"]*/lmdb-master-sys-[^"/]*/Cargo.toml')
 rocksdb=$(echo "$metadata" | grep -o '/[^"]*/librocksdb-sys-[^"/]*/Cargo.toml')
 check_c -I$sources -isystem "${lmdb%/*}/lmdb/libraries/liblmdb" \
@@ -30,11 +30,11 @@ check_c -isystem "${sqlite%/*}/sqlite3" \
   $(ls $sources/sqlite/*.c | grep -v amalgamation) $plain/c/main.c $plain/c/sqlite.c
 
 # Without its default features, the package of the rivals does not compile RocksDB.
-for dir in $sources/rust $sources/starters/rust $plain/rust bench/rivals/rust; do
+for dir in $sources/rust $sources/starters/rust $plain/rust bench/addons/rivals/programs/rust; do
   (cd "$dir" && cargo fmt --check && cargo clippy -q --locked --no-default-features -- -D warnings)
 done
 
-unformatted=$(gofmt -l $sources $plain scripts/plain-faults bench/rivals)
+unformatted=$(gofmt -l $sources $plain scripts/plain-faults bench/addons/rivals/programs)
 [ -z "$unformatted" ] || { echo "run gofmt -w on: $unformatted" >&2; exit 1; }
 # In the build mode of the drivers, Go finds the engines in its cache instead of compiling them.
 # The first tag lets a newer Go compile Pebble (bench/drivers/go-recipe.ts).
@@ -48,5 +48,5 @@ for engine in pebble badger bbolt; do
   vet $plain/go $engine "$PWD/$sources/$engine/go.mod"
 done
 vet "$temp/pebble" unpinned
-vet bench/rivals/pebble
+vet bench/addons/rivals/programs/pebble
 go vet -C $sources/badger -buildmode=c-shared "$PWD/scripts/plain-faults/badger.go"

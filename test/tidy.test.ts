@@ -137,8 +137,8 @@ describe("the checkout is tidy", () => {
     const { "@napi-rs/canvas": canvas = "", ...drivers } = manifest.peerDependencies ?? {};
     const shipped = parsedFiles.filter(({ path }) => !/^(test|scripts)\//.test(path));
     for (const [optionalDependencies, home] of [
-      [drivers, "bench/stores/served/"],
-      [{ "@napi-rs/canvas": canvas }, "reports/files/draw-charts.ts"],
+      [drivers, "bench/addons/databases/"],
+      [{ "@napi-rs/canvas": canvas }, "reports/addons/charts/draw-charts.ts"],
     ] as const) {
       expectNone(checkOptional(shipped, { name: manifest.name, optionalDependencies }, home));
     }

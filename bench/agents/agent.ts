@@ -21,14 +21,14 @@ import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
 import { isFailedOperationName } from "../../reports/analysis/metrics/latencies.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
+import { createServedModule } from "../addons/databases/measured-store.ts";
+import { parseStoreAddress } from "../addons/databases/store-kinds.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import { type Credentials, connectClients } from "../stores/cluster/cluster-clients.ts";
 import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
 import { createFineWallClock } from "../stores/cluster/fine-wall-clock.ts";
 import { createRemoteClusterModule } from "../stores/cluster/remote-cluster.ts";
-import { createServedModule } from "../stores/served/measured-store.ts";
-import { parseStoreAddress } from "../stores/served/store-kinds.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { PartRunner } from "./load-part.ts";
 import {

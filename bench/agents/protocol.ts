@@ -9,9 +9,9 @@
 
 import { z } from "zod";
 import { KEY_SHAPES } from "../../workloads/keys.ts";
+import type { StoreUse } from "../addons/databases/served-store.ts";
 import type { Progress } from "../measure/progress.ts";
 import type { MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
-import type { StoreUse } from "../stores/served/served-store.ts";
 import { isWorkloadFile } from "../system/input/workload-file.ts";
 import type { LoadPart } from "./load-part.ts";
 import type { GeneratorPart } from "./merge-generators.ts";

@@ -35,7 +35,7 @@ export const COMMANDS: CommandTable = {
     group: COMPARE,
     summary: "for existing YCSB scripts: use its flags, files and output",
     about: "run YCSB's core workloads, with YCSB's flags, property files and output",
-    load: async () => (await import("./commands/ycsb/command.ts")).createYcsbCommand,
+    load: async () => (await import("../addons/ycsb/command.ts")).createYcsbCommand,
   },
   run: {
     group: COMPARE,
@@ -47,7 +47,7 @@ export const COMMANDS: CommandTable = {
     group: COMPARE,
     summary: "describe recorded traffic, size a cache, and save a model",
     about: "describe recorded traffic, find the cache size it needs, and save a model",
-    load: async () => (await import("./commands/trace/command.ts")).createTraceCommand,
+    load: async () => (await import("../addons/trace/command.ts")).createTraceCommand,
   },
   settings: {
     group: COMPARE,
@@ -66,7 +66,7 @@ export const COMMANDS: CommandTable = {
     group: COMPARE,
     summary: "start, disrupt and clear external databases; test an adapter",
     about: "start external databases, inject faults, test an adapter, remove records",
-    load: async () => (await import("./commands/stores/command.ts")).createStoresCommand,
+    load: async () => (await import("../addons/databases/commands/command.ts")).createStoresCommand,
   },
   doctor: {
     group: COMPARE,
@@ -89,7 +89,7 @@ export const COMMANDS: CommandTable = {
     group: CONSISTENCY,
     about: "check whether recorded histories are linearizable",
     load: async () =>
-      (await import("./commands/check-history/command.ts")).createCheckHistoryCommand,
+      (await import("../addons/check-history/command.ts")).createCheckHistoryCommand,
   },
   report: {
     group: SHARE,
@@ -99,13 +99,13 @@ export const COMMANDS: CommandTable = {
   charts: {
     group: SHARE,
     about: "write the charts of a result as SVG, PDF and CSV",
-    load: async () => (await import("./commands/charts.ts")).createChartsCommand,
+    load: async () => (await import("../addons/charts/command.ts")).createChartsCommand,
   },
   publish: {
     group: SHARE,
     summary: "add results to a static site, or check a contribution",
     about: "add results to a static site with stable URLs, or check a contribution",
-    load: async () => (await import("./commands/publish.ts")).createPublishCommand,
+    load: async () => (await import("../addons/publish/command.ts")).createPublishCommand,
   },
   new: {
     group: DEVELOP,
@@ -179,11 +179,11 @@ export const COMMANDS: CommandTable = {
     group: INSPECT,
     summary: "print the statistics of an HdrHistogram interval log",
     about: "print the statistics of an HdrHistogram interval log (version 0, 1 or 2)",
-    load: async () => (await import("./commands/hlog.ts")).createHlogCommand,
+    load: async () => (await import("../addons/hlog/command.ts")).createHlogCommand,
   },
   generate: {
     group: INSPECT,
     about: "sample a distribution, and print how often each item was drawn",
-    load: async () => (await import("./commands/generate.ts")).createGenerateCommand,
+    load: async () => (await import("../addons/generate/command.ts")).createGenerateCommand,
   },
 };

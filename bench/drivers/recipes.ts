@@ -111,7 +111,7 @@ export function createCrateRecipe(
 /** @param root the root of LMDB's repository */
 export async function compileLmdb(workspace: Workspace, root: string): Promise<void> {
   const dir = `${root}/libraries/liblmdb`;
-  // The level is the one with which Cargo compiles the LMDB of bench/rivals.
+  // The level is the one with which Cargo compiles the LMDB of bench/addons/rivals/programs.
   await compileC(workspace, "lmdb", ["-O3", `-I${dir}`, `${dir}/mdb.c`, `${dir}/midl.c`]);
 }
 

@@ -73,7 +73,7 @@ function runCargo(workspace: Workspace, command: string, ...args: string[]): Pro
 async function compile(workspace: Workspace, name: RustDriver, features: readonly string[]) {
   const flags = ["--release", "--locked", "--target-dir", workspace.cargoDir];
   const selected = ["--package", `${name}-driver`, ...features.map((each) => `--features=${each}`)];
-  // The rivals have this flag too (bench/rivals/rust/.cargo/config.toml).
+  // The rivals have this flag too (bench/addons/rivals/programs/rust/.cargo/config.toml).
   // The user's RUSTFLAGS replace this.
   const processor = ["--config", 'build.rustflags=["-Ctarget-cpu=native"]'];
   await runCargo(workspace, "build", ...flags, ...processor, ...selected);

@@ -1,6 +1,6 @@
 // The client interface for stores that are accessed over a connection: a ringbench cluster, or an
 // external database. Workloads, faults and checkers use only this interface; each kind of store has
-// an adapter (cluster-client.ts, and the files in served/).
+// an adapter (cluster-client.ts, and addons/databases/).
 
 /** The response to a read or a write: the values that the store found for the key. */
 export interface Found {

@@ -10,6 +10,7 @@ import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
+import { parseScheme } from "../addons/databases/scheme.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import {
   computeOfferedRate,
@@ -23,7 +24,6 @@ import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
-import { parseScheme } from "../stores/served/scheme.ts";
 import { parseEngineSetting } from "../system/quantity.ts";
 import { omitDefaultAccess } from "./access.ts";
 import type {

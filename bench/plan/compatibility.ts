@@ -11,6 +11,13 @@ import { findDbBenchmark, isDbBenchmark } from "../../workloads/db-bench/benchma
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import { VALUE_BYTES_MAX } from "../addons/databases/measured-store.ts";
+import {
+  LOCAL_KINDS,
+  type LocalKind,
+  normaliseServerCounts,
+} from "../addons/databases/start-local.ts";
+import { checkRival } from "../addons/rivals/plan.ts";
 import { supportsThreads } from "../agents/generators.ts";
 import { loadCostProfile } from "../costs/profile.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
@@ -24,12 +31,6 @@ import {
   type MeasuredCluster,
   sumCentreCounts,
 } from "../stores/cluster/measured-cluster.ts";
-import { VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
-import {
-  LOCAL_KINDS,
-  type LocalKind,
-  normaliseServerCounts,
-} from "../stores/served/start-local.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
 import { findAccessProblem } from "./access.ts";
@@ -46,7 +47,6 @@ import {
   listSizeRequirements,
 } from "./engine-limits.ts";
 import type { RunFault } from "./planned-run.ts";
-import { checkRival } from "./rivals.ts";
 import type { Incompatibility, SettingsValidator } from "./settings-validator.ts";
 
 /**

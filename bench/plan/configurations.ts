@@ -8,6 +8,7 @@
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
+import type { NamedRival } from "../addons/rivals/plan.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { ExperimentPart } from "../spec/experiment-file.ts";
@@ -23,7 +24,6 @@ import { findIncompatibility } from "./compatibility.ts";
 import { deduplicateRuns, type Factors } from "./factors.ts";
 import type { RateSearch } from "./find-rate.ts";
 import type { TrialTemplate } from "./protocol.ts";
-import type { NamedRival } from "./rivals.ts";
 import { checkRunCount } from "./run-count.ts";
 import { expandSequence, listCoreWorkloadNotes } from "./sequence.ts";
 import type { Incompatibility, SettingsValidator } from "./settings-validator.ts";

@@ -9,6 +9,7 @@ import type { Capabilities } from "../../engines/engine.ts";
 import { isBuiltInEngine, loadEngine } from "../../engines/registry.ts";
 import type { Protocol } from "../../reports/model/protocol.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
+import { findRivals } from "../addons/rivals/plan.ts";
 import type { SkippedEngine } from "../spec/engine-list.ts";
 import { type ExperimentDiagnostic, ExperimentError } from "../spec/experiment-error.ts";
 import {
@@ -24,7 +25,6 @@ import type { Factors } from "./factors.ts";
 import type { RateSearch } from "./find-rate.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import { EXPERIMENT_PROTOCOL, orderRepeat, planTrial } from "./protocol.ts";
-import { findRivals } from "./rivals.ts";
 import { checkRunCount, countRuns, PlanSizeError } from "./run-count.ts";
 import { numberRepeated } from "./sequence.ts";
 import { SettingsValidator } from "./settings-validator.ts";

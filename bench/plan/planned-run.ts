@@ -6,13 +6,13 @@ import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import type { AccessOptions } from "../../workloads/access.ts";
 import type { KeyShape } from "../../workloads/keys.ts";
-import type { BenchmarkProgram } from "../db-bench/program.ts";
+import type { LocalStore } from "../addons/databases/start-local.ts";
+import type { BenchmarkProgram } from "../addons/rivals/db-bench/program.ts";
 import type { LoadModel } from "../measure/loops/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
-import type { LocalStore } from "../stores/served/start-local.ts";
 import type { ModelDraw } from "../system/input/trace-source.ts";
 
 /** Settings without a dedicated row field, keyed by their names in experiment files. */

@@ -8,6 +8,7 @@
 import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { prepareProfiling } from "../addons/explain/profiled-run.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
 import { processTreeCounters } from "../measure/costs/costs.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
@@ -26,7 +27,6 @@ import {
 } from "../targets/run-target.ts";
 import { executeAgeingPhases } from "./ageing/phases.ts";
 import { createStoreState, Execution } from "./measurement/execution.ts";
-import { prepareProfiling } from "./measurement/profiled-run.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";
 import { type RunObserver, stopAtExit } from "./run-observer.ts";
 import { markStoreClosed, markStoreOpen } from "./stores/store-state.ts";
@@ -54,7 +54,8 @@ export const TARGETS = {
   processes: async (parts) =>
     (await import("../targets/process-target.ts")).createProcessesTarget(parts),
   remote: async (parts) => (await import("../targets/process-target.ts")).createRemoteTarget(parts),
-  store: async (parts) => (await import("../targets/store-target.ts")).createStoreTarget(parts),
+  store: async (parts) =>
+    (await import("../addons/databases/store-target.ts")).createStoreTarget(parts),
 } as const satisfies Partial<Record<TargetKind, (parts: RunTargetOptions) => Promise<RunTarget>>>;
 
 /**

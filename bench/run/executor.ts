@@ -2,13 +2,13 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
+import { executeRivalTrial } from "../addons/rivals/rival-target.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planSingleRun } from "../plan/protocol.ts";
 import { readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { isUnplannedExit } from "../system/store-error.ts";
-import { executeRivalTrial } from "../targets/rival-target.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 import type { CrashObserver } from "./checks/check.ts";
 import { type CheckedTrial, Checks } from "./checks/checks.ts";

@@ -20,6 +20,7 @@ import {
   type Redact,
   redactResult,
 } from "../../reports/redaction/redactor.ts";
+import { explainTrials } from "../addons/explain/explain-trials.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
 import { describeVersions, provideEngines } from "../drivers/provide.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
@@ -48,7 +49,6 @@ import { checkClientsFit } from "./client-memory.ts";
 import type { BenchContext, MeasuredTrial } from "./context.ts";
 import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
-import { explainTrials } from "./explain-trials.ts";
 import type { JournalSession } from "./journal/journal-entry.ts";
 import { listUnplannedRuns, Resume } from "./journal/resume.ts";
 import { checkJournalVersions } from "./journal/store-versions.ts";
@@ -406,7 +406,7 @@ async function compareWithEarlier(
     warn(`nothing can be compared with the earlier result: ${reason}`);
     return undefined;
   }
-  const { evaluateReproduction } = await import("../methods/claims/reevaluate.ts");
+  const { evaluateReproduction } = await import("../addons/claims/reevaluate.ts");
   const compared = evaluateReproduction(earlier, rows);
   if (compared.claims.length === 0) {
     const reason =

@@ -2,7 +2,7 @@
 
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { RowCheck } from "../../reports/model/row/checks.ts";
-import type { RunFindings } from "../explain/run-explainer.ts";
+import type { RunFindings } from "../addons/explain/run-explainer.ts";
 import type { SavedKey } from "../measure/checks/key-sample.ts";
 import type { Pacer } from "../measure/pacer.ts";
 import type { RunOptions } from "../measure/phase.ts";

@@ -1,7 +1,7 @@
 // Reads an experiment file. Errors are reported with line and column before anything runs.
 
 import { z } from "zod";
-import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
+import type { GivenClaim } from "../addons/claims/evaluate-claims.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import { withAgeingDefaults } from "./ageing-entry.ts";

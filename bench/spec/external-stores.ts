@@ -1,7 +1,7 @@
 // The settings of the table (table.ts) for stores that are not ours: databases and rivals.
 
 import { z } from "zod";
-import { LOCAL_STORES } from "../stores/served/start-local.ts";
+import { LOCAL_STORES } from "../addons/databases/start-local.ts";
 import { as, choice, count, oneOrMore, settings } from "./kinds.ts";
 import { setting } from "./setting.ts";
 

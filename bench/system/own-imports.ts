@@ -4,6 +4,6 @@ import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 
 export function registerOwnImports(): void {
   registerSelfImports({
-    "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
+    "ringbench/store": new URL("../addons/databases/public.ts", import.meta.url).href,
   });
 }

@@ -1,8 +1,8 @@
 // An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
 // engine do not load the cluster's modules.
 
-import { observeLocalNodes } from "../explain/node-observer.ts";
-import { QuorumRecorder } from "../explain/quorum-recorder.ts";
+import { observeLocalNodes } from "../addons/explain/node-observer.ts";
+import { QuorumRecorder } from "../addons/explain/quorum-recorder.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";

@@ -5,8 +5,9 @@ import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
 import { createNote, type Note } from "../../reports/model/row/row-notes.ts";
+import { createSpaceName } from "../addons/databases/served-store.ts";
+import { NodeProcessObserver } from "../addons/explain/node-process-observer.ts";
 import { NodeMeters } from "../costs/node-meters.ts";
-import { NodeProcessObserver } from "../explain/node-process-observer.ts";
 import { createProcessCounters } from "../measure/costs/process-costs.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import type { RunFault } from "../plan/planned-run.ts";
@@ -29,7 +30,6 @@ import {
   createRemoteClusterModule,
 } from "../stores/cluster/remote-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
-import { createSpaceName } from "../stores/served/served-store.ts";
 import { MemoryGroups } from "../system/process/memory-group.ts";
 import { createCheckedCluster, describeQuorum } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";

@@ -1,13 +1,13 @@
 // Measures YCSB in a closed loop on a small, warm data set. The load generator is that of this
 // checkout for every system; the client is the system's own.
 
+import { LOCAL_KINDS } from "../../bench/addons/databases/start-local.ts";
+import { parseStoreAddress } from "../../bench/addons/databases/store-kinds.ts";
 import { type RunOutcome, runPhase } from "../../bench/measure/phase.ts";
 import type { NonEngineStore } from "../../bench/measure/store.ts";
 import type { StoreClient } from "../../bench/measure/store-client.ts";
 import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { ClientTarget } from "../../bench/stores/client-target.ts";
-import { LOCAL_KINDS } from "../../bench/stores/served/start-local.ts";
-import { parseStoreAddress } from "../../bench/stores/served/store-kinds.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";

@@ -5,8 +5,8 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { explainVersions } from "../../bench/methods/gate/explain/explanation.ts";
-import { formatExplanationText } from "../../bench/methods/gate/explain/format.ts";
+import { explainVersions } from "../../bench/addons/explain/gate/explanation.ts";
+import { formatExplanationText } from "../../bench/addons/explain/gate/format.ts";
 import type { DataDir } from "../../bench/system/data-dir.ts";
 
 interface Plant {

@@ -4,8 +4,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
+import { evaluateReproduction } from "../../bench/addons/claims/reevaluate.ts";
+import { checkAgreement } from "../../bench/addons/publish/validate-agreement.ts";
 import { CHANGE_POINT_DEFAULTS } from "../../bench/measure/steadiness/change-points.ts";
-import { evaluateReproduction } from "../../bench/methods/claims/reevaluate.ts";
 import { runAbTest } from "../../bench/methods/gate/ab-test.ts";
 import { formatBaseline, parseBaseline } from "../../bench/methods/gate/baseline-file.ts";
 import { addToHistory, readHistory } from "../../bench/methods/gate/history/run-history.ts";
@@ -15,7 +16,6 @@ import { mergeRuns, toRunSet } from "../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../bench/methods/gate/verdict/evaluation.ts";
 import { parseMetricRequest } from "../../bench/methods/gate/verdict/metric-request.ts";
-import { checkAgreement } from "../../bench/publish/validate-agreement.ts";
 import {
   getClientMethod,
   hasFormerClients,
@@ -27,9 +27,9 @@ import { createNote } from "../../reports/model/row/row-notes.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
 import { createFakeExecutor } from "../support/fake-executor.ts";
+import { createSiteResult, TestSite } from "./addons/publish/results.ts";
 import { newDir } from "./cli/new-dir.ts";
 import { cliWith } from "./cli/run-cli.ts";
-import { createSiteResult, TestSite } from "./publish/results.ts";
 
 const ROW = makeRow({ intervals: 2 });
 const ONE_CLIENT = { concurrency: 1, loop: { kind: "closed", clients: 1 } } as const;

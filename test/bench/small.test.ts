@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { formatYcsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
+import { formatYcsbStatusLine } from "../../bench/addons/ycsb/files.ts";
 import { captureEnvironment, runEnvironmentChecks } from "../../bench/doctor/environment.ts";
 import { evaluateLateness } from "../../bench/measure/loops/lateness.ts";
 import { measureClock, SparseClock } from "../../bench/measure/time/clock.ts";

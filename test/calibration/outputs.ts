@@ -1,21 +1,25 @@
 // Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
+import { groupIntoCells } from "../../bench/addons/claims/cells.ts";
+import { evaluateClaims } from "../../bench/addons/claims/evaluate-claims.ts";
+import { findAgreement } from "../../bench/addons/claims/repeated.ts";
 import { buildChoice } from "../../bench/methods/choose/choice/choice.ts";
 import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/race/spending.ts";
-import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
-import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
-import { findAgreement } from "../../bench/methods/claims/repeated.ts";
 import { listRunAdvice } from "../../bench/methods/quorum/answer/run-advice.ts";
+import { formatPublishedResult } from "../../reports/addons/publish/published-text.ts";
+import {
+  buildRanking,
+  type QuestionRanking,
+  summariseResult,
+} from "../../reports/addons/publish/summary.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
 import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
-import { formatPublishedResult } from "../../reports/files/published-text.ts";
 import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import { buildRanking, type QuestionRanking, summariseResult } from "../../reports/site/summary.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {

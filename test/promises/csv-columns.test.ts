@@ -3,20 +3,20 @@
 
 import fs from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
+import { formatChartPointsCsv } from "../../reports/addons/charts/chart-points.ts";
+import { CSV_HEAD } from "../../reports/addons/publish/summary.ts";
+import { formatExternalCsv } from "../../reports/addons/tools/external-csv.ts";
 import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics/metrics.ts";
-import { formatChartPointsCsv } from "../../reports/files/chart-points.ts";
 import {
   formatEventsCsv,
   formatMediansCsv,
   formatRowsCsv,
   formatSamplesCsv,
 } from "../../reports/files/csv.ts";
-import { formatExternalCsv } from "../../reports/files/external-csv.ts";
 import { formatIntervalsCsv } from "../../reports/files/interval-csv.ts";
 import { formatOutagesCsv, formatRecoveryCsv } from "../../reports/files/recovery-csv.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";
-import { CSV_HEAD } from "../../reports/site/summary.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { expectRecorded, RECORD_COMMAND } from "../support/recorded.ts";
 

@@ -2,9 +2,9 @@
 // its classes.
 
 import fs from "node:fs";
+import * as store from "../../bench/addons/databases/public.ts";
 import * as bench from "../../bench/public.ts";
 import * as cluster from "../../bench/stores/cluster-public.ts";
-import * as store from "../../bench/stores/served/public.ts";
 import * as conformance from "../../engines/conformance/suite.ts";
 import * as level from "../../engines/level/level.ts";
 import * as lsm from "../../engines/lsm/policy.ts";

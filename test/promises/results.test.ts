@@ -9,12 +9,12 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { updateClaims } from "../../bench/methods/claims/reevaluate.ts";
+import { updateClaims } from "../../bench/addons/claims/reevaluate.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { html } from "../../reports/page/html/markup.ts";
+import { TestSite } from "../bench/addons/publish/results.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
-import { TestSite } from "../bench/publish/results.ts";
 
 const ARCHIVE = path.join(import.meta.dirname, "method-2.tar.gz");
 

@@ -11,9 +11,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { html } from "../../reports/page/html/markup.ts";
+import { TestSite } from "../bench/addons/publish/results.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
-import { TestSite } from "../bench/publish/results.ts";
 
 const SITES_DIR = path.join(import.meta.dirname, "sites");
 

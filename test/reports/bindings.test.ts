@@ -2,13 +2,13 @@
 
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
+import { formatChartPointsCsv } from "../../reports/addons/charts/chart-points.ts";
+import { summariseResult } from "../../reports/addons/publish/summary.ts";
 import { findBinding } from "../../reports/analysis/bindings.ts";
-import { formatChartPointsCsv } from "../../reports/files/chart-points.ts";
 import { formatMediansCsv, formatRowsCsv } from "../../reports/files/csv.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";
-import { summariseResult } from "../../reports/site/summary.ts";
-import { createSiteResult } from "../bench/publish/results.ts";
+import { createSiteResult } from "../bench/addons/publish/results.ts";
 import { makeRow } from "./fixture.ts";
 
 const ROW = makeRow();

@@ -4,16 +4,16 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { planMeasuring } from "../../bench/methods/gate/alternation/measuring-plan.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
+import { formatYcsbText } from "../../reports/addons/ycsb/ycsb-text.ts";
 import { findDriverShare } from "../../reports/analysis/metrics/driver-share.ts";
 import { findMetric, OPS_PER_SEC, P99 } from "../../reports/analysis/metrics/metrics.ts";
-import { formatYcsbText } from "../../reports/files/ycsb-text.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { formatPlainTable } from "../../reports/text/layout/table.ts";
 import { buildShareTable } from "../../scripts/publish-results/share-table.ts";
+import { createSiteResult, TestSite } from "../bench/addons/publish/results.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { withOneDataSet } from "../bench/cli/one-data-set.ts";
 import { cli, cliWith } from "../bench/cli/run-cli.ts";
-import { createSiteResult, TestSite } from "../bench/publish/results.ts";
 import { createFakeExecutor } from "../support/fake-executor.ts";
 import { makeRow } from "./fixture.ts";
 

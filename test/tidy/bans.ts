@@ -18,7 +18,7 @@ const ERROR_POSITION: Exemption = {
   reason: "Node prints the position of a compile error only when it ends a process",
 };
 const DB_BENCH: Exemption = {
-  path: "bench/db-bench/program.ts",
+  path: "bench/addons/rivals/db-bench/program.ts",
   reason: "runs db_bench and compatible programs, to compare them with the engines",
 };
 const PACKAGE_INFO: Exemption = {
@@ -38,11 +38,11 @@ const RESTORE: Exemption = {
   reason: "copies a snapshot to a new folder, which it renames once the copy is complete",
 };
 const SERVER_PROCESSES: Exemption = {
-  path: "bench/stores/served/servers/server-processes.ts",
+  path: "bench/addons/databases/servers/server-processes.ts",
   reason: "starts the servers of other stores on this machine",
 };
 const SERVER_NETWORK: Exemption = {
-  path: "bench/faults/server-network.ts",
+  path: "bench/addons/databases/servers/server-network.ts",
   reason: "creates a virtual network for servers of other stores, which a fault can partition",
 };
 const FAULT_COMMANDS: Exemption = {
@@ -102,7 +102,7 @@ const MICRO_THREADS: Exemption = {
   reason: "compares the performance of two threads with that of two processes",
 };
 const PAUSE_PROBES: Exemption = {
-  path: "bench/explain/pause-probes.ts",
+  path: "bench/addons/explain/pause-probes.ts",
   reason: "observes real garbage collections, syncs, event-loop turns and waits for a core",
 };
 const PAUSED_ENGINE: Exemption = {
@@ -154,7 +154,7 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "cluster/server/certificates.ts", reason: "private keys must be unpredictable" },
       {
-        path: "bench/stores/served/postgres/local.ts",
+        path: "bench/addons/databases/postgres/local.ts",
         reason: "the password must be unpredictable",
       },
       GUARD_TEST,
@@ -204,7 +204,10 @@ export const BANS: readonly Ban[] = [
         path: "bench/measure/costs/thread-times.ts",
         reason: "reads the CPU time of threads from /proc",
       },
-      { path: "bench/explain/wait-lines.ts", reason: "reads the source of profiled functions" },
+      {
+        path: "bench/addons/explain/wait-lines.ts",
+        reason: "reads the source of profiled functions",
+      },
       {
         path: "engines/storage/save-file.ts",
         reason: "preserves links, modes and owners, which the FileSystem interface does not expose",
@@ -244,22 +247,25 @@ export const BANS: readonly Ban[] = [
       SERVER_PROCESSES,
       FAULT_COMMANDS,
       {
-        path: "bench/stores/served/servers/server-folder.ts",
+        path: "bench/addons/databases/servers/server-folder.ts",
         reason: "creates and removes the data directories of local servers",
       },
       {
-        path: "bench/stores/served/servers/server-control.ts",
+        path: "bench/addons/databases/servers/server-control.ts",
         reason: "creates the private folder of the control channel",
       },
       {
-        path: "bench/stores/served/postgres/local.ts",
+        path: "bench/addons/databases/postgres/local.ts",
         reason: "finds the PostgreSQL programs, and prepares the servers' data directories",
       },
       {
-        path: "bench/stores/served/cassandra/local.ts",
+        path: "bench/addons/databases/cassandra/local.ts",
         reason: "writes the configuration of Cassandra nodes",
       },
-      { path: "bench/stores/served/cassandra/programs.ts", reason: "finds or downloads Cassandra" },
+      {
+        path: "bench/addons/databases/cassandra/programs.ts",
+        reason: "finds or downloads Cassandra",
+      },
       {
         path: "bench/stores/cluster/cluster-folder.ts",
         reason: "inspects the folder that the user names",
@@ -280,7 +286,7 @@ export const BANS: readonly Ban[] = [
       { path: "reports/files/write.ts", reason: "writes reports to disk" },
       { path: "reports/page/page.ts", reason: "reads chart.js from its package" },
       { path: "reports/page/client-script.ts", reason: "reads the modules of a page's script" },
-      { path: "bench/publish/site.ts", reason: "maintains the directory of a results site" },
+      { path: "bench/addons/publish/site.ts", reason: "maintains the directory of a results site" },
     ],
   },
   {
@@ -312,7 +318,7 @@ export const BANS: readonly Ban[] = [
       DELEGATED_GROUP,
       PROCESS_CLUSTER,
       RESTORE,
-      { path: "bench/stores/served/", reason: "recreates its files whenever a server starts" },
+      { path: "bench/addons/databases/", reason: "recreates its files whenever a server starts" },
     ],
   },
   {
@@ -328,15 +334,21 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/faults/free-ports.ts", reason: "probes for free ports for new nodes" },
       {
-        path: "bench/stores/served/redis/local.ts",
+        path: "bench/addons/databases/redis/local.ts",
         reason: "configures replication between its servers",
       },
-      { path: "bench/stores/served/etcd/local.ts", reason: "queries its servers for their leader" },
       {
-        path: "bench/stores/served/servers/server-control.ts",
+        path: "bench/addons/databases/etcd/local.ts",
+        reason: "queries its servers for their leader",
+      },
+      {
+        path: "bench/addons/databases/servers/server-control.ts",
         reason: "receives commands for local servers",
       },
-      { path: "test/bench/stores/served/etcd/local.test.ts", reason: "writes to the etcd servers" },
+      {
+        path: "test/bench/addons/databases/etcd/local.test.ts",
+        reason: "writes to the etcd servers",
+      },
       { path: "bench/faults/", reason: "implements faulty links and misbehaving clients" },
       { path: "cluster/server/routes.ts", reason: "serves the pages of clusters and experiments" },
       CLUSTER_PAGE_SCRIPT,
@@ -353,9 +365,12 @@ export const BANS: readonly Ban[] = [
       { path: "cluster/transport/grpc/dial.ts", reason: "creates the TLS context of a client" },
       { path: "cluster/transport/grpc/socket-stream.ts", reason: "carries frames on sockets" },
       { path: "test/cluster/server/", reason: "connects to nodes as a misbehaving client" },
-      { path: "bench/stores/served/etcd/etcd.ts", reason: "compares certificates with addresses" },
       {
-        path: "test/bench/stores/served/postgres/postgres.test.ts",
+        path: "bench/addons/databases/etcd/etcd.ts",
+        reason: "compares certificates with addresses",
+      },
+      {
+        path: "test/bench/addons/databases/postgres/postgres.test.ts",
         reason: "trusts the certificate of its test server",
       },
       { path: "test/support/free-port.ts", reason: "reserves ports" },
@@ -377,7 +392,7 @@ export const BANS: readonly Ban[] = [
         path: "bench/agents/",
         reason: "connects the benchmark runner to its agents (remote load generators)",
       },
-      { path: "bench/stores/served/etcd/etcd.ts", reason: "etcd's API uses gRPC" },
+      { path: "bench/addons/databases/etcd/etcd.ts", reason: "etcd's API uses gRPC" },
       SCRIPTS,
       TESTS,
     ],
@@ -419,7 +434,7 @@ export const BANS: readonly Ban[] = [
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
       { path: "bench/system/process/run-process.ts", reason: "runs a program to its end" },
       {
-        path: "bench/stores/served/cassandra/programs.ts",
+        path: "bench/addons/databases/cassandra/programs.ts",
         reason: "runs Maven to download Cassandra",
       },
       RUNNER,
@@ -523,7 +538,7 @@ export const BANS: readonly Ban[] = [
       { path: "engines/storage/codecs/lz4.ts", reason: "loads a package whose binary is optional" },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
       {
-        path: "reports/files/draw-charts.ts",
+        path: "reports/addons/charts/draw-charts.ts",
         reason: "runs the page's script, compiled for browsers",
       },
       { path: "engines/storage/codecs/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },

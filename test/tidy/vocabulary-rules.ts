@@ -40,7 +40,7 @@ export interface KeptName {
 
 export const KEPT_NAMES: readonly KeptName[] = [
   { name: "cure", reason: "a field in the JSON of doctor and verify" },
-  { name: "figure", path: "bench/cli/commands/charts.ts", reason: "the flag --figure" },
+  { name: "figure", path: "bench/addons/charts/command.ts", reason: "the flag --figure" },
   { name: "figures", reason: "a field of results, baselines and the JSON of sim" },
   { name: "isHurt", reason: "an option of ringbench/store" },
   { name: "isJudged", reason: "a field of planned runs, which --dry-run --json prints" },

@@ -7,6 +7,12 @@ import { REOPEN } from "../../../reports/analysis/metrics/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/commands/choose.ts";
 import { createNote } from "../../../reports/model/row/row-notes.ts";
 import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
+import {
+  clearServers,
+  connectServers,
+  listServerNames,
+} from "../../addons/databases/choose-servers.ts";
+import { StartedServers } from "../../addons/databases/started-servers.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkRealRun } from "../../run/dry-run.ts";
@@ -17,7 +23,6 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
 import type { KeptStores } from "../../run/stores/kept-stores.ts";
-import { StartedServers } from "../../run/stores/started-servers.ts";
 import type { Deadline } from "../../run/time/deadline.ts";
 import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -43,7 +48,6 @@ import {
   listQuestions,
   type Question,
 } from "./questions/questions.ts";
-import { clearServers, connectServers, listServerNames } from "./questions/servers.ts";
 import { CHOOSE_FIELDS, type ChooseSpec, withDefaultEngines } from "./questions/spec.ts";
 import { fitToWorkloadFile } from "./questions/workload-file.ts";
 import { isLocal } from "./race/trials.ts";

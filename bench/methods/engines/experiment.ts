@@ -4,6 +4,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { EngineError } from "../../../engines/errors.ts";
+import type { ServedStore } from "../../addons/databases/engines-store.ts";
+import { findRivals } from "../../addons/rivals/plan.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import {
@@ -12,14 +14,12 @@ import {
   type PlannedPart,
   type Rejection,
 } from "../../plan/configurations.ts";
-import { findRivals } from "../../plan/rivals.ts";
 import { type Incompatibility, SettingsValidator } from "../../plan/settings-validator.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { probeEngines } from "../../spec/experiment-input.ts";
 import type { CommandSettings, PartSettings } from "../../spec/table.ts";
 import { formatClusterLabel } from "../../stores/cluster/measured-cluster.ts";
 import { withSettings } from "../../targets/run-target.ts";
-import type { ServedStore } from "./served-store.ts";
 import type { SuiteRequest } from "./spec.ts";
 
 export interface ComparedStores {

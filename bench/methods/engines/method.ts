@@ -5,6 +5,7 @@ import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.
 import { withProperties } from "../../../reports/analysis/properties.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
+import { openServedStore, type ServedStore } from "../../addons/databases/engines-store.ts";
 import { getLatencyBuckets } from "../../measure/record/latency-buckets.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import { listMixWarnings } from "../../plan/mix-warnings.ts";
@@ -40,7 +41,6 @@ import { type ComparedStores, listComparedStores, withCounts } from "./experimen
 import { isLimitedByTime, takeLimitKeyword } from "./former-limits.ts";
 import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
-import { openServedStore, type ServedStore } from "./served-store.ts";
 import {
   ENGINES_FIELDS,
   parseSuiteRequest,

@@ -6,7 +6,7 @@ import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { insertExpiryDeletes } from "../../../workloads/traces/expiries.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { DB_BENCH } from "../../db-bench/program.ts";
+import { DB_BENCH } from "../../addons/rivals/db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";

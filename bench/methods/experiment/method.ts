@@ -10,13 +10,26 @@ import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/pract
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { redactCommand } from "../../../reports/redaction/commands.ts";
+import {
+  checkClaims,
+  evaluateExperimentClaims,
+  listClaimWarnings,
+  nameEngines,
+} from "../../addons/claims/experiment-claims.ts";
+import { listRivalCommands } from "../../addons/rivals/plan.ts";
+import type { Shard } from "../../addons/shards/blocks.ts";
+import { type MergedShards, mergeShards } from "../../addons/shards/merge.ts";
+import {
+  describeBlocks,
+  describeShard,
+  findSharedStore,
+  planShard,
+} from "../../addons/shards/shard.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
-import type { Shard } from "../../plan/blocks.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
 import { type ExperimentPlan, type ExperimentRun, planRuns, replaceRuns } from "../../plan/plan.ts";
 import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
-import { listRivalCommands } from "../../plan/rivals.ts";
 import type { Benchmark, Measurement, Session } from "../../run/benchmark.ts";
 import { checkRealRun } from "../../run/dry-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
@@ -54,10 +67,7 @@ import { isVirtual } from "../../spec/targets.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { checkClaims, evaluateExperimentClaims, listClaimWarnings, nameEngines } from "./claims.ts";
 import { removeDeadRuns } from "./leftovers.ts";
-import { type MergedShards, mergeShards } from "./merge.ts";
-import { describeBlocks, describeShard, findSharedStore, planShard } from "./shard.ts";
 import { applySplit } from "./split.ts";
 
 const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };
@@ -305,7 +315,7 @@ async function checkMachine(
 ): Promise<void> {
   for (const { store } of runs) {
     if (store === undefined) continue;
-    const { checkStore } = await import("../../targets/store-target.ts");
+    const { checkStore } = await import("../../addons/databases/store-target.ts");
     await checkStore(store);
   }
   if (runs.some(({ cold }) => cold)) checkColdCacheSupport(dataParent);
@@ -344,8 +354,8 @@ async function openExecutor(
  */
 async function probeStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
   if (!runs.some(({ store }) => store?.address !== undefined)) return;
-  const target = await import("../../targets/store-target.ts");
-  const { describeWriteLocation } = await import("../../run/stores/store-address.ts");
+  const target = await import("../../addons/databases/store-target.ts");
+  const { describeWriteLocation } = await import("../../addons/databases/store-address.ts");
   for (const location of await target.probeStores(runs))
     warn(describeWriteLocation(location, "run-..."));
 }

@@ -3,6 +3,7 @@
 // Both identify a series by its name. So that existing series continue, the names and units are
 // those that their own adapters give to the output of Go and Rust, as far as they are unique.
 
+import { toBencherMeasure } from "../../../reports/addons/tools/bencher.ts";
 import {
   ALLOCATED_BYTES,
   ALLOCATIONS,
@@ -10,7 +11,6 @@ import {
   TIME,
 } from "../../../reports/analysis/metrics/external-metrics.ts";
 import type { Metric } from "../../../reports/analysis/metrics/metrics.ts";
-import { toBencherMeasure } from "../../../reports/external/bencher.ts";
 import { FOUND_READS, getMetric, getOutputFormat, type RunSet, summarizeRuns } from "./run-set.ts";
 
 interface Summary {

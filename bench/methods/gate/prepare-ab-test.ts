@@ -3,19 +3,19 @@
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
-import { DataDir } from "../../system/data-dir.ts";
-import { checkFolder } from "../../system/folders.ts";
-import { planMeasuring, type RunOptions } from "./alternation/measuring-plan.ts";
-import { prepareCommand } from "./checkout/pair-command.ts";
-import { prepareModules } from "./checkout/pair-modules.ts";
-import { VersionPair } from "./checkout/version-pair.ts";
-import type { ExplanationOptions } from "./explain/explanation.ts";
+import type { ExplanationOptions } from "../../addons/explain/gate/explanation.ts";
 import {
   createExternalMeasurer,
   type ExternalCommand,
   findCheckoutParent,
-} from "./external/external-command.ts";
-import { settleLabels } from "./external/external-settings.ts";
+} from "../../addons/tools/command/external-command.ts";
+import { settleLabels } from "../../addons/tools/command/external-settings.ts";
+import { prepareCommand } from "../../addons/tools/command/pair-command.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import { checkFolder } from "../../system/folders.ts";
+import { planMeasuring, type RunOptions } from "./alternation/measuring-plan.ts";
+import { prepareModules } from "./checkout/pair-modules.ts";
+import { VersionPair } from "./checkout/version-pair.ts";
 import { type AbTestOptions, DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "./round.ts";
 import type { GateEvaluationOptions } from "./verdict/evaluation.ts";
 import { Checkout, findCheckoutRoot, findRingbenchEntry } from "./versions.ts";

@@ -2,6 +2,7 @@
 //
 // A run set is read from a result or from a baseline file, which stores only this data.
 
+import type { ExternalOutput } from "../../../reports/addons/tools/formats.ts";
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
 import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
@@ -30,7 +31,6 @@ import {
 } from "../../../reports/analysis/metrics/revisions.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
-import type { ExternalOutput } from "../../../reports/external/formats.ts";
 import { ABSENT } from "../../../reports/format.ts";
 import {
   FAILED_OPERATIONS,

@@ -15,6 +15,12 @@ import os from "node:os";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import {
+  CASSANDRA,
+  describeCassandra,
+  inspectCassandra,
+  isCassandraAddress,
+} from "../../addons/databases/cassandra/quorum.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -37,7 +43,6 @@ import { describeSharedCores } from "./answer/confirm.ts";
 import { createDocument } from "./answer/document.ts";
 import { summarizeAnswers } from "./answer/result.ts";
 import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./answer/sizing.ts";
-import { CASSANDRA, describeCassandra, inspectCassandra, isCassandraAddress } from "./cassandra.ts";
 import { reportMachineSpeed, withFormerCosts } from "./costs.ts";
 import { collectFindings, type Findings, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";

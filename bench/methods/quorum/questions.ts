@@ -5,6 +5,11 @@ import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import {
+  type CassandraCluster,
+  isCassandraAddress,
+  planOnCassandra,
+} from "../../addons/databases/cassandra/quorum.ts";
 import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -30,7 +35,6 @@ import { type MeasuredCluster, sumCentreCounts } from "../../stores/cluster/meas
 import { TraceCache } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { QuorumRequirements } from "./advice.ts";
-import { type CassandraCluster, isCassandraAddress, planOnCassandra } from "./cassandra.ts";
 import { assignCosts } from "./costs.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";

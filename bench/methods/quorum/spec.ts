@@ -1,9 +1,9 @@
 // Declares the fields of `quorum`, and rejects invalid combinations of them.
 
+import { checkCassandraSpec, isCassandraAddress } from "../../addons/databases/cassandra/quorum.ts";
 import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
-import { checkCassandraSpec, isCassandraAddress } from "./cassandra.ts";
 import { DEFAULT_CLIENTS, DEFAULT_OPERATIONS } from "./rate.ts";
 
 const LIST = { isList: true } as const;

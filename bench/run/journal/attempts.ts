@@ -1,4 +1,4 @@
-// Finds the attempts at each block (bench/plan/blocks.ts) in the journal of a shard.
+// Finds the attempts at each block (bench/addons/shards/blocks.ts) in the journal of a shard.
 //
 // Invariants:
 //  I1. All rows of an attempt were measured on one machine, with one environment. A row from
@@ -8,7 +8,7 @@
 
 import { compareEnvironments } from "../../../reports/analysis/provenance.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { Block } from "../../plan/blocks.ts";
+import type { Block } from "../../addons/shards/blocks.ts";
 import type { JournalEntry, JournalSession } from "./journal-entry.ts";
 
 /** The latest entry of each run that an attempt has reached; never empty. */

@@ -37,7 +37,7 @@ import {
 import { RESULT_SCHEMA_VERSION } from "../../../reports/model/document.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
-import { listBlocks, type Shard } from "../../plan/blocks.ts";
+import { listBlocks, type Shard } from "../../addons/shards/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
 import { type CodeFile, listCodeHashes, listTraces } from "../../plan/user-code.ts";

@@ -109,9 +109,9 @@ async function readDatabaseVersion(
   session: Session,
 ): Promise<string | undefined> {
   // These modules are slow to load, and most experiments have no database.
-  const { StartedServers } = await import("../stores/started-servers.ts");
-  const { connectSingleClient } = await import("../stores/store-address.ts");
-  const { createSpaceName } = await import("../../stores/served/served-store.ts");
+  const { StartedServers } = await import("../../addons/databases/started-servers.ts");
+  const { connectSingleClient } = await import("../../addons/databases/store-address.ts");
+  const { createSpaceName } = await import("../../addons/databases/served-store.ts");
   const servers = new StartedServers(session, dataParent);
   try {
     const address = await servers.resolveAddress(store, durability);

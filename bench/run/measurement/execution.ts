@@ -19,6 +19,7 @@ import type { RowNote } from "../../../reports/model/row/row-notes.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
+import { withProfiler } from "../../addons/explain/profiled-run.ts";
 import { checkCompactions } from "../../measure/background-failure.ts";
 import { measureInCalls } from "../../measure/calls.ts";
 import { loadInBatches } from "../../measure/load.ts";
@@ -51,7 +52,6 @@ import { LiveData } from "./live-data.ts";
 import { type Measure, Measurement } from "./measurement.ts";
 import { addNetworkModel } from "./network-model.ts";
 import { createInsertRetry, type PhaseSettings, splitOperations } from "./phase-settings.ts";
-import { withProfiler } from "./profiled-run.ts";
 import { buildRunRow, type RowContext } from "./run-row.ts";
 import { measureShape, writesAllRecords } from "./shapes.ts";
 

@@ -1,5 +1,5 @@
 // A trial takes its data from a new store, from one that earlier trials have aged (aged-store.ts),
-// or from the user's (methods/ycsb/trials.ts).
+// or from the user's (addons/ycsb/).
 
 import type { PlannedTrial } from "../../plan/planned-run.ts";
 import { createEmptyRow } from "../../targets/empty-row.ts";

@@ -12,7 +12,7 @@ export function removeAbandonedSpace(
 ): Promise<void> {
   const clear = async () => {
     if (store !== undefined)
-      return (await import("../../targets/store-target.ts")).clearStoreSpace(store, space);
+      return (await import("../../addons/databases/store-target.ts")).clearStoreSpace(store, space);
     return (await import("../stores/remote-space.ts")).clearClusterSpace(addresses!, space, tls);
   };
   return removeTemporarySpace(space, clear, warn);

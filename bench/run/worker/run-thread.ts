@@ -5,7 +5,7 @@
 import { StrayCallError } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
-import { executeComputed } from "../../computed/execute-computed.ts";
+import { executeComputed } from "../../addons/claims/computed/execute-computed.ts";
 import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";

@@ -3,7 +3,7 @@
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
-import type { RunFindings } from "../../explain/run-explainer.ts";
+import type { RunFindings } from "../../addons/explain/run-explainer.ts";
 import type { Step } from "../../measure/pacer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/record/watch.ts";

@@ -9,8 +9,8 @@ import type { ClusterClient, ScanPage, ScanRange } from "../../../cluster/client
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Keyspace } from "../../../cluster/keyspace.ts";
 import type { Consistency } from "../../../cluster/replication/consistency.ts";
+import type { ServedSpace } from "../../addons/databases/served-store.ts";
 import type { FoundRange } from "../../measure/store-client.ts";
-import type { ServedSpace } from "../served/served-store.ts";
 
 /** The number of keys that are read with one request, and then deleted concurrently. */
 const PAGE_KEYS = 256;

@@ -9,7 +9,9 @@ const ENTRY = fileURLToPath(
 );
 const PROFILED_ENTRY = fileURLToPath(
   new URL(
-    IS_SOURCE ? "../../cli/profiled-node-main.ts" : "../../cli/profiled-node-main.js",
+    IS_SOURCE
+      ? "../../addons/explain/profiled-node-main.ts"
+      : "../../addons/explain/profiled-node-main.js",
     import.meta.url,
   ),
 );

@@ -12,8 +12,8 @@ import {
   TRACE_OPERATIONS_MAX,
 } from "../../../workloads/traces/operation-trace.ts";
 import { measureTrace, type TraceSize } from "../../../workloads/traces/trace-size.ts";
+import { isModelFile, readModel } from "../../addons/trace/model-file.ts";
 import { UsageError } from "../usage.ts";
-import { isModelFile, readModel } from "./model-file.ts";
 import { locateTrace } from "./piped-traces.ts";
 import { TextStream } from "./text-stream.ts";
 import { readTrace } from "./trace-file.ts";

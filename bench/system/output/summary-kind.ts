@@ -4,7 +4,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { readExternalOutput } from "../../../reports/external/formats.ts";
+import { readExternalOutput } from "../../../reports/addons/tools/formats.ts";
 import { ReportError } from "../../../reports/model/document.ts";
 import type { FileKind } from "./file-kinds.ts";
 import { isSameFile } from "./outputs.ts";

@@ -1,5 +1,5 @@
 // A figure is one view of a chart, labelled to stand on its own in a paper. `charts` creates it
-// (reports/files/chart-labels.ts), and client/paper.ts lays it out.
+// (reports/addons/charts/chart-labels.ts), and client/paper.ts lays it out.
 
 import type { ChartSeries, ChartSpec } from "../chart-spec.ts";
 

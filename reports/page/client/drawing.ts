@@ -1,5 +1,5 @@
 // Builds the Chart.js configuration of a chart, both for the page and for exported files
-// (reports/files/draw-charts.ts).
+// (reports/addons/charts/draw-charts.ts).
 
 import type { ChartConfiguration, Plugin } from "chart.js";
 import type { ChartSpec, ChartTheme } from "../chart-spec.ts";

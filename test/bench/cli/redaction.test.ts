@@ -10,7 +10,7 @@ import { addToHistory } from "../../../bench/methods/gate/history/run-history.ts
 import { toRunSet } from "../../../bench/methods/gate/run-set.ts";
 import { hashEngine, identifyEngine } from "../../../bench/run/checks/users-engine.ts";
 import { identifyCluster } from "../../../bench/run/rounds/shared-cluster.ts";
-import { formatPublishedResult } from "../../../reports/files/published-text.ts";
+import { formatPublishedResult } from "../../../reports/addons/publish/published-text.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";

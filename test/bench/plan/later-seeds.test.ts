@@ -1,8 +1,8 @@
 // A run must not repeat the writes of an earlier run on its store.
 
 import { expect, test } from "vitest";
+import { planYcsb } from "../../../bench/addons/ycsb/method/plan.ts";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
-import { planYcsb } from "../../../bench/methods/ycsb/plan.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import { decodeLatin1, takeClientOperations } from "../../workloads/operation.ts";

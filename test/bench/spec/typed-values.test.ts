@@ -1,10 +1,10 @@
 // Sizes, times and rates have the same syntax in flags, files, limits and settings of engines.
 
 import { describe, expect, test } from "vitest";
+import { planYcsb } from "../../../bench/addons/ycsb/method/plan.ts";
 import { parseRequirements } from "../../../bench/methods/choose/choice/requirements.ts";
 import { parseDeadlineSeconds } from "../../../bench/methods/choose/race/deadline.ts";
 import { parseMetricRequest } from "../../../bench/methods/gate/verdict/metric-request.ts";
-import { planYcsb } from "../../../bench/methods/ycsb/plan.ts";
 import { parseSettings } from "../../../bench/spec/engine-list.ts";
 import { count, duration, rate, size } from "../../../bench/spec/kinds.ts";
 import {

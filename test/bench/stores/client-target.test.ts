@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
+import { createServedModule } from "../../../bench/addons/databases/measured-store.ts";
+import type { ServedStore } from "../../../bench/addons/databases/served-store.ts";
 import { Recorder } from "../../../bench/measure/record/recorder.ts";
 import type { StoreClient } from "../../../bench/measure/store-client.ts";
 import { newOperation, Outcome, PENDING, type Target } from "../../../bench/measure/target.ts";
 import { ClientTarget } from "../../../bench/stores/client-target.ts";
-import { createServedModule } from "../../../bench/stores/served/measured-store.ts";
-import type { ServedStore } from "../../../bench/stores/served/served-store.ts";
 import {
   STORE_ERRORS,
   StoreError,

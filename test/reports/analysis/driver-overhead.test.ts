@@ -1,9 +1,9 @@
 // No engine wins by a lead that the adapter of the loser's driver can explain.
 
 import { expect, test } from "vitest";
-import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
-import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
-import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
+import { groupIntoCells } from "../../../bench/addons/claims/cells.ts";
+import { evaluateClaims } from "../../../bench/addons/claims/evaluate-claims.ts";
+import { evaluateReproduction } from "../../../bench/addons/claims/reevaluate.ts";
 import {
   DISK_BYTES,
   OPS_PER_SEC,

@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { summarizeLog } from "../../../reports/addons/hlog/log-summary.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
-import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { parseResult, writeReport as writeReportWith } from "../../../reports/index.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ReportOptions } from "../../../reports/page/report-page.ts";

@@ -1,5 +1,6 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
+import { summarizeLog } from "../../../reports/addons/hlog/log-summary.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { HistogramError } from "../../../reports/hdr/errors.ts";
 import {
@@ -8,7 +9,6 @@ import {
   IntervalLogReader,
   type LogFilter,
 } from "../../../reports/hdr/interval-log.ts";
-import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { catchHistogramError, recordAll } from "./support.ts";
 

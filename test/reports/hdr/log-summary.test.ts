@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { summarizeLog } from "../../../reports/addons/hlog/log-summary.ts";
 import type { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
   formatLogHeader,
@@ -8,7 +9,6 @@ import {
   IntervalLogReader,
   type LogFilter,
 } from "../../../reports/hdr/interval-log.ts";
-import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { recordAll } from "./support.ts";
 
 const START_MS = 1441812279474;

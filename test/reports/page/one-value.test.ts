@@ -1,14 +1,14 @@
 // Checks that the headline, the tables and the charts of a page show one value for each metric.
 
 import { describe, expect, test } from "vitest";
+import { findChoiceContradictions } from "../../../bench/addons/publish/validate-choice.ts";
 import { buildChoice, toCurvePoints } from "../../../bench/methods/choose/choice/choice.ts";
-import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
+import { summariseResult } from "../../../reports/addons/publish/summary.ts";
 import { geometricMean } from "../../../reports/analysis/statistics/ranking.ts";
 import { formatRate } from "../../../reports/format.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
-import { summariseResult } from "../../../reports/site/summary.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { sliceBetween } from "../slice-between.ts";
 

@@ -2,15 +2,15 @@
 
 import { describe, expect, test } from "vitest";
 import { formatOutageLines } from "../../../bench/cli/terminal/outage-lines.ts";
-import { formatPublishedResult } from "../../../reports/files/published-text.ts";
+import { renderResultPage } from "../../../reports/addons/publish/pages.ts";
+import { formatPublishedResult } from "../../../reports/addons/publish/published-text.ts";
+import { summariseResult } from "../../../reports/addons/publish/summary.ts";
 import { formatOutagesCsv, formatRecoveryCsv } from "../../../reports/files/recovery-csv.ts";
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { chooseDetailLevel, thinSet } from "../../../reports/page/charts/thinning.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
-import { renderResultPage } from "../../../reports/site/pages.ts";
-import { summariseResult } from "../../../reports/site/summary.ts";
 import { toPlainText } from "../../../reports/text/layout/table.ts";
 import { parseCsv } from "../files/parse-csv.ts";
 import { makeResult, makeRow } from "../fixture.ts";

@@ -1,8 +1,8 @@
 // The time line with which a report with faults begins, and the key to its marks.
 
 import { describe, expect, test } from "vitest";
-import { createPaperChart } from "../../../reports/files/chart-labels.ts";
-import { drawCharts } from "../../../reports/files/draw-charts.ts";
+import { createPaperChart } from "../../../reports/addons/charts/chart-labels.ts";
+import { drawCharts } from "../../../reports/addons/charts/draw-charts.ts";
 import { formatIntervalsCsv } from "../../../reports/files/interval-csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";

@@ -2,10 +2,10 @@
 
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
+import { summariseResult } from "../../../reports/addons/publish/summary.ts";
 import { formatRowsCsv } from "../../../reports/files/csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import { summariseResult } from "../../../reports/site/summary.ts";
 import { isCritical, listNotes } from "../../../reports/text/notes.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { printResult } from "../../../bench/cli/terminal/print-result.ts";
+import { formatChartPointsCsv } from "../../../reports/addons/charts/chart-points.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { compareVariants, isClearEffect, listEffects } from "../../../reports/analysis/variants.ts";
-import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { shortenStoreNames } from "../../../reports/text/names/store-names.ts";

@@ -4,9 +4,18 @@
 import { Command } from "commander";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { GateAbDocument, GateExplanation } from "../../../../reports/model/commands/gate.ts";
+import {
+  appendExplanationSummary,
+  explainEvaluation,
+} from "../../../addons/explain/gate/ab-explanation.ts";
+import { formatExplanationText } from "../../../addons/explain/gate/format.ts";
+import {
+  addExternalFlags,
+  type ExternalFlags,
+  parseExternalCommand,
+} from "../../../addons/tools/ab-external.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts";
-import { formatExplanationText } from "../../../methods/gate/explain/format.ts";
 import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
 import {
   type AbTestOptions,
@@ -27,8 +36,6 @@ import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
-import { appendExplanationSummary, explainEvaluation } from "./ab-explanation.ts";
-import { addExternalFlags, type ExternalFlags, parseExternalCommand } from "./ab-external.ts";
 import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,

@@ -1,13 +1,13 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
 import { Command } from "commander";
+import { alignOutputs } from "../../../addons/tools/external-matching.ts";
+import { describeSource } from "../../../addons/tools/external-run-set.ts";
 import { formatBaseline } from "../../../methods/gate/baseline-file.ts";
-import { describeSource } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { redactRunSet, redactRunSets } from "../../../methods/gate/redact-run-set.ts";
 import { isExternalSet, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
-import { alignOutputs } from "../../../methods/gate/verdict/external-matching.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { createGateAbCommand } from "./ab.ts";

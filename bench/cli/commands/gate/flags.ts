@@ -6,8 +6,11 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { FORMATS, type Format, readExternalOutput } from "../../../../reports/external/formats.ts";
-import { describeKnownFormat } from "../../../../reports/external/known-formats.ts";
+import {
+  FORMATS,
+  type Format,
+  readExternalOutput,
+} from "../../../../reports/addons/tools/formats.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import type {
   GateAbDocument,
@@ -15,9 +18,10 @@ import type {
   GateVerdict,
 } from "../../../../reports/model/commands/gate.ts";
 import { isNestedTooDeeply, ReportError, TOO_DEEP } from "../../../../reports/model/document.ts";
+import { describeKnownFormat } from "../../../../reports/text/known-formats.ts";
+import { toExternalRunSet } from "../../../addons/tools/external-run-set.ts";
 import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
 import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
-import { toExternalRunSet } from "../../../methods/gate/external-run-set.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";

@@ -7,13 +7,13 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { renderTrendPage } from "../../../../reports/index.ts";
 import type { GateHistoryDocument } from "../../../../reports/model/commands/gate.ts";
 import { isNestedTooDeeply, TOO_DEEP } from "../../../../reports/model/document.ts";
+import { redactOutputPath } from "../../../addons/tools/history-order.ts";
 import {
   analyzeSeries,
   CHANGE_POINT_DEFAULTS,
   type ChangePointSettings,
 } from "../../../measure/steadiness/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import { redactOutputPath } from "../../../methods/gate/history/history-order.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/history/run-history.ts";
 import {
   findTrends,

@@ -8,7 +8,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
-import { FORMATS } from "../../../../reports/external/formats.ts";
+import { FORMATS } from "../../../../reports/addons/tools/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";

@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { Format } from "../../../../reports/external/formats.ts";
+import type { Format } from "../../../../reports/addons/tools/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import {
   describeWrongPebbleBranch,

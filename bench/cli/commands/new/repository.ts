@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { Format } from "../../../../reports/external/formats.ts";
+import type { Format } from "../../../../reports/addons/tools/formats.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 

@@ -6,7 +6,7 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
 import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
-import { FORMATS } from "../../../../reports/external/formats.ts";
+import { FORMATS } from "../../../../reports/addons/tools/formats.ts";
 import { type HistogramPaths, nameResultFiles } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import {
@@ -16,6 +16,12 @@ import {
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
+import { computeClaimsExitCode, formatClaimsTable } from "../../../addons/claims/claims-text.ts";
+import {
+  chooseExternalPaths,
+  summarizeIfExternal,
+  writeExternalReport,
+} from "../../../addons/tools/report.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";
@@ -27,9 +33,7 @@ import { createLocalRedactor, redactDocument, shareResult } from "../../../syste
 import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
-import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
 import { COPY_MARK_ENTRY, isCopy, markCopy, refuseOtherResult } from "./copied-result.ts";
-import { chooseExternalPaths, summarizeIfExternal, writeExternalReport } from "./external.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 
 const EXAMPLE = `
@@ -201,7 +205,7 @@ function warnIfUnredacted({ warn }: CliContext, file: string, document: Result |
  */
 async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
   if (documents.every((item) => item.kind === "faults" || !item.claims)) return documents;
-  const { updateClaims } = await import("../../../methods/claims/reevaluate.ts");
+  const { updateClaims } = await import("../../../addons/claims/reevaluate.ts");
   return documents.map((item) => (item.kind === "faults" ? item : updateClaims(item)));
 }
 
@@ -213,7 +217,7 @@ async function withClaims(
   documents: readonly (Result | FaultResult)[],
   file: string,
 ): Promise<Result[]> {
-  const { evaluateClaimsAgainstRows } = await import("../../../methods/experiment/claims.ts");
+  const { evaluateClaimsAgainstRows } = await import("../../../addons/claims/experiment-claims.ts");
   const { withFileContext } = await import("../../../spec/experiment-input.ts");
   const text = readInput(file);
   return withFileContext(file, () =>

@@ -6,6 +6,14 @@ import { Command } from "commander";
 import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { isCodePublic, listCodePaths } from "../../../addons/publish/code.ts";
+import { parseShard } from "../../../addons/shards/blocks.ts";
+import {
+  checkShardFlags,
+  printMissingShards,
+  printShard,
+  type ShardFlags,
+} from "../../../addons/shards/flags.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import {
@@ -24,9 +32,7 @@ import {
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { supplyMissing } from "../../../methods/experiment/supply.ts";
 import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";
-import { parseShard } from "../../../plan/blocks.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
-import { isCodePublic, listCodePaths } from "../../../publish/code.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
 import { findFormerCosts } from "../../../run/journal/resume.ts";
@@ -58,7 +64,6 @@ import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
 import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
 import { runEach } from "./run-each.ts";
-import { checkShardFlags, printMissingShards, printShard, type ShardFlags } from "./shards.ts";
 
 const PUBLISHED_NAMES = listPresetNames(PUBLISHED_PRESETS_DIR).join(", ");
 const EXAMPLE = `

@@ -6,6 +6,7 @@
 
 import path from "node:path";
 import type { Command } from "commander";
+import { isLocalStoreName } from "../../../addons/databases/started-servers.ts";
 import {
   type EarlierResult,
   refuseAddresses,
@@ -13,7 +14,6 @@ import {
 } from "../../../methods/experiment/earlier-result.ts";
 import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { listSettingCode, listUserCode } from "../../../plan/user-code.ts";
-import { isLocalStoreName } from "../../../run/stores/started-servers.ts";
 import { parseVariant, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { normaliseFlag } from "../../../spec/names.ts";
 import { findWorkloadKind } from "../../../spec/workload-source.ts";

@@ -18,8 +18,8 @@ import {
   isTraceSubject,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
+import { addUncertainLabels } from "../../../addons/tools/external-run-set.ts";
 import { isSameRedacted } from "../../../system/redaction.ts";
-import { addUncertainLabels } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
   findStoredMetric,

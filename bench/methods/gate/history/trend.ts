@@ -6,6 +6,7 @@
 // would find a change in every job.
 
 import path from "node:path";
+import { describeUnknownThreads } from "../../../../reports/addons/tools/db-bench-work.ts";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
@@ -13,9 +14,16 @@ import {
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
-import { describeUnknownThreads } from "../../../../reports/external/db-bench-work.ts";
 import { formatInstant } from "../../../../reports/format.ts";
 import type { TrendVerdict } from "../../../../reports/model/commands/gate.ts";
+import { listExternalDefaults } from "../../../addons/tools/external-run-set.ts";
+import {
+  type AlignedMetric,
+  alignHistory,
+  alignMachines,
+} from "../../../addons/tools/external-series.ts";
+import { listLabelChanges, removeLogLabels } from "../../../addons/tools/history-labels.ts";
+import { orderHistory } from "../../../addons/tools/history-order.ts";
 import {
   analyzeSeries,
   type ChangePoint,
@@ -23,7 +31,6 @@ import {
   estimateChangeRange,
 } from "../../../measure/steadiness/change-points.ts";
 import { dropFormerDefinitions, markNewSeries } from "../client-changes.ts";
-import { listExternalDefaults } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
   describeWorkDifference,
@@ -43,9 +50,6 @@ import {
   formatMetricNames,
   resolveMetricRequest,
 } from "../verdict/selection.ts";
-import { type AlignedMetric, alignHistory, alignMachines } from "./external-series.ts";
-import { listLabelChanges, removeLogLabels } from "./history-labels.ts";
-import { orderHistory } from "./history-order.ts";
 import type { StoredMetric } from "./run-history.ts";
 
 /** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */

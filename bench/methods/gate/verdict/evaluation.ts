@@ -6,13 +6,13 @@
 // describes its unusable runs.
 
 import { isDeepStrictEqual } from "node:util";
-import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
-import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import {
   adoptDetails,
   listUncomparedDetails,
-} from "../../../../reports/external/machine-details.ts";
+} from "../../../../reports/addons/tools/machine-details.ts";
+import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
+import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
 import type { FailedOperations } from "../../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
@@ -23,9 +23,10 @@ import {
   omitTraceMappings,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
+import { alignBase } from "../../../addons/tools/external-matching.ts";
+import { describeSource } from "../../../addons/tools/external-run-set.ts";
 import { explainUnlikeClients, explainUnlikeDefinitions } from "../client-changes.ts";
 import type { ExcludedRun } from "../excluded-runs.ts";
-import { describeSource } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
   describeWorkDifference,
@@ -40,7 +41,6 @@ import {
 } from "../run-set.ts";
 import { alignTrace } from "../traces.ts";
 import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
-import { alignBase } from "./external-matching.ts";
 import { allowForHeldUpClients } from "./held-up-runs.ts";
 import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";

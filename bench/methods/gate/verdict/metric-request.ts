@@ -7,8 +7,8 @@ import {
 import { findMetric, type Metric } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
+import { parseMetricValue } from "../../../spec/metric-values.ts";
 import { COUNT_UNITS, explainSeparators } from "../../../system/quantity.ts";
-import { parseMetricValue } from "../../claims/values.ts";
 import { isSpeedMetric } from "../run-set.ts";
 
 export interface MetricRequest {

@@ -11,9 +11,12 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
-import { explainStepMetric } from "../../claims/step-names.ts";
+import { explainStepMetric } from "../../../addons/claims/step-names.ts";
+import {
+  describeHiddenCrash,
+  listExternalDefaults,
+} from "../../../addons/tools/external-run-set.ts";
 import { explainUnlikeDefinitions } from "../client-changes.ts";
-import { describeHiddenCrash, listExternalDefaults } from "../external-run-set.ts";
 import { GateError } from "../gate-error.ts";
 import {
   FOUND_READS,

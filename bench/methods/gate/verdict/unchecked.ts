@@ -1,7 +1,10 @@
 // Lists what a gate would be expected to check, but has no row for. A test report without these
 // would be green although a benchmark had vanished.
 
-import { describeHiddenCrash, listExternalDefaults } from "../external-run-set.ts";
+import {
+  describeHiddenCrash,
+  listExternalDefaults,
+} from "../../../addons/tools/external-run-set.ts";
 import { isExternalSet, type MetricRuns, type RunSet } from "../run-set.ts";
 import type { MetricRequest } from "./metric-request.ts";
 import { type MetricPair, resolveMetricRequest } from "./selection.ts";

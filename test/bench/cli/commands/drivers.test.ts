@@ -191,7 +191,7 @@ test("a tool that fails in a download because of its age gets the fix too", asyn
 test.each([
   "engines/drivers/sources/pebble",
   "engines/drivers/sources/starters/go",
-  "bench/rivals/pebble",
+  "bench/addons/rivals/programs/pebble",
 ])("%s names a release of Go, which an older Go can download", (folder) => {
   expect(fs.readFileSync(`${folder}/go.mod`, "utf8")).toMatch(/^go 1\.\d+\.\d+$/m);
 });

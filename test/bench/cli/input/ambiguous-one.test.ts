@@ -3,8 +3,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
-import { parseClaim } from "../../../../bench/methods/claims/claim.ts";
+import { groupIntoCells } from "../../../../bench/addons/claims/cells.ts";
+import { parseClaim } from "../../../../bench/addons/claims/claim.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { newDir } from "../new-dir.ts";
 import { fakeCli } from "../run-cli.ts";

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { summarizeLog } from "../../../../reports/hdr/log-summary.ts";
+import { summarizeLog } from "../../../../reports/addons/hlog/log-summary.ts";
 import { parseResult } from "../../../../reports/model/result.ts";
 import { cli } from "../run-cli.ts";
 

@@ -4,8 +4,8 @@ import {
   formatBenchmarkActionJson,
 } from "../../../../bench/methods/gate/exports.ts";
 import { getMetric, type RunSet } from "../../../../bench/methods/gate/run-set.ts";
+import { BENCHER } from "../../../../reports/addons/tools/bencher.ts";
 import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
-import { BENCHER } from "../../../../reports/external/bencher.ts";
 import { makeRunSet } from "./run-sets.ts";
 
 type Series = readonly [of: string, metricName: string, ...values: number[]];

@@ -1,17 +1,14 @@
 // Tests how comparisons and histories treat the machine that another tool reports.
 
 import { describe, expect, test } from "vitest";
+import { toExternalRunSet } from "../../../../bench/addons/tools/external-run-set.ts";
+import { alignHistory, alignMachines } from "../../../../bench/addons/tools/external-series.ts";
 import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
-import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
-import {
-  alignHistory,
-  alignMachines,
-} from "../../../../bench/methods/gate/history/external-series.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
 import type { RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
-import { readExternalOutput } from "../../../../reports/external/formats.ts";
+import { readExternalOutput } from "../../../../reports/addons/tools/formats.ts";
 
 function read(...documents: unknown[]): RunSet {
   const text = documents.map((document) => JSON.stringify(document)).join("\n");

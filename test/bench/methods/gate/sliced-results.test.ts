@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
+import { findAgreement } from "../../../../bench/addons/claims/repeated.ts";
 import { addToHistory } from "../../../../bench/methods/gate/history/run-history.ts";
 import { toRunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";

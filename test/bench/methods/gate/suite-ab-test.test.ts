@@ -3,8 +3,8 @@
 // vitest run test/bench/methods/gate/suite-ab-test.test.ts`.
 
 import { describe, expect, test } from "vitest";
+import { toExternalRunSet } from "../../../../bench/addons/tools/external-run-set.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
-import { toExternalRunSet } from "../../../../bench/methods/gate/external-run-set.ts";
 import {
   DEFAULT_RULES,
   listUnresolved,

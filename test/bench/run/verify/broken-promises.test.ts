@@ -108,7 +108,7 @@ function writeAdapter(name: string, selfImport: string): string[] {
 }
 
 test("a database that ignores updates fails its check", async () => {
-  const store = writeAdapter("counted", path.resolve("bench/stores/served/public.ts"));
+  const store = writeAdapter("counted", path.resolve("bench/addons/databases/public.ts"));
   const workload = ["--workload", "workloada", "--records", "50", "--operations", "200"];
   const { exit, out } = await cli("engines", "--engines", "null", ...store, ...workload, "--json");
   const row = (JSON.parse(out) as Result).rows.find(({ cluster }) => cluster !== undefined);

@@ -1,11 +1,11 @@
 // No simulated store wins by a lead that the error of the model can explain.
 
 import { expect, test } from "vitest";
-import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
-import { evaluateClaims } from "../../../../bench/methods/claims/evaluate-claims.ts";
-import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
+import { groupIntoCells } from "../../../../bench/addons/claims/cells.ts";
+import { evaluateClaims } from "../../../../bench/addons/claims/evaluate-claims.ts";
+import { findAgreement } from "../../../../bench/addons/claims/repeated.ts";
+import { checkAgreement } from "../../../../bench/addons/publish/validate-agreement.ts";
 import { toRunSet } from "../../../../bench/methods/gate/run-set.ts";
-import { checkAgreement } from "../../../../bench/publish/validate-agreement.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import { findMetric, readSamples } from "../../../../reports/analysis/metrics/metrics.ts";
 import { compare } from "../../../../reports/analysis/statistics/compare.ts";

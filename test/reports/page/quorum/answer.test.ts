@@ -5,7 +5,7 @@ import {
 } from "../../../../bench/methods/quorum/advice.ts";
 import { composeAnswer } from "../../../../bench/methods/quorum/answer/answer.ts";
 import { toStoredAdvice } from "../../../../bench/methods/quorum/answer/stored-advice.ts";
-import { formatChartPointsCsv } from "../../../../reports/files/chart-points.ts";
+import { formatChartPointsCsv } from "../../../../reports/addons/charts/chart-points.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import type { PageData } from "../../../../reports/page/chart-spec.ts";

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
+import { renderResultPage } from "../../../../reports/addons/publish/pages.ts";
+import { summariseResult } from "../../../../reports/addons/publish/summary.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import { formatRowsCsv } from "../../../../reports/files/csv.ts";
 import type { ClusterSettings, Row } from "../../../../reports/model/result.ts";
 import type { LineChart } from "../../../../reports/page/chart-spec.ts";
 import { reportCharts, reportHtml } from "../../../../reports/page/report-page.ts";
-import { renderResultPage } from "../../../../reports/site/pages.ts";
-import { summariseResult } from "../../../../reports/site/summary.ts";
 import { describeCostProfiles } from "../../../../reports/text/quorum/simulated-values.ts";
 import { parseCsv } from "../../files/parse-csv.ts";
 import { makeResult } from "../../fixture.ts";

@@ -3,11 +3,11 @@
 import { expect, test } from "vitest";
 import { formatComparison } from "../../../../bench/cli/commands/start/text.ts";
 import { formatChoice } from "../../../../bench/methods/choose/choice/format-choice.ts";
+import { buildRanking } from "../../../../reports/addons/publish/summary.ts";
 import { findLossBound } from "../../../../reports/analysis/choice/lead.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 import { reportHtml } from "../../../../reports/page/report-page.ts";
-import { buildRanking } from "../../../../reports/site/summary.ts";
 import { describeLeadObstacle, summarizeChoices } from "../../../../reports/text/choice/answer.ts";
 import { listChoiceReasons } from "../../../../reports/text/choice/sentences.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";

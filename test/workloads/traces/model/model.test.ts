@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { isModelFile, readModel } from "../../../../bench/system/input/model-file.ts";
+import { isModelFile, readModel } from "../../../../bench/addons/trace/model-file.ts";
 import { fitModel } from "../../../../workloads/traces/model/fit.ts";
 import { generateTrace } from "../../../../workloads/traces/model/generate.ts";
 import { formatModel, parseModel } from "../../../../workloads/traces/model/model.ts";

@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
+import { LOCAL_KINDS } from "../../../../../bench/addons/databases/start-local.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { cliWith } from "../../run-cli.ts";

@@ -3,12 +3,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { findChoiceContradictions } from "../../../../../bench/publish/validate-choice.ts";
-import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
+import { findChoiceContradictions } from "../../../../../bench/addons/publish/validate-choice.ts";
+import { formatPublishedResult } from "../../../../../reports/addons/publish/published-text.ts";
+import { summariseResult } from "../../../../../reports/addons/publish/summary.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import type { Result, Row } from "../../../../../reports/model/result.ts";
-import { summariseResult } from "../../../../../reports/site/summary.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";

@@ -4,10 +4,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
+import { findResultContradictions } from "../../../../../bench/addons/publish/validate-result.ts";
 import { listQuestions } from "../../../../../bench/methods/choose/questions/questions.ts";
 import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/questions/spec.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { findResultContradictions } from "../../../../../bench/publish/validate-result.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { formatStoredChoice } from "../../../../../reports/text/choice/answer.ts";
 import { listNotes } from "../../../../../reports/text/notes.ts";

@@ -2,22 +2,22 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import type { CliContext } from "../../../../../bench/cli/context.ts";
-import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
-import { buildChoice } from "../../../../../bench/methods/choose/choice/choice.ts";
 import {
   clearServers,
   connectServers,
-} from "../../../../../bench/methods/choose/questions/servers.ts";
-import { SideBySide } from "../../../../../bench/methods/choose/race/trials.ts";
-import { stopAfter } from "../../../../../bench/run/scheduler.ts";
-import { StartedServers } from "../../../../../bench/run/stores/started-servers.ts";
+} from "../../../../../bench/addons/databases/choose-servers.ts";
 import {
   sendRedisCommand,
   startLocalRedis,
-} from "../../../../../bench/stores/served/redis/local.ts";
-import type { LocalServers } from "../../../../../bench/stores/served/servers/local-servers.ts";
-import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
+} from "../../../../../bench/addons/databases/redis/local.ts";
+import type { LocalServers } from "../../../../../bench/addons/databases/servers/local-servers.ts";
+import { LOCAL_KINDS } from "../../../../../bench/addons/databases/start-local.ts";
+import { StartedServers } from "../../../../../bench/addons/databases/started-servers.ts";
+import type { CliContext } from "../../../../../bench/cli/context.ts";
+import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
+import { buildChoice } from "../../../../../bench/methods/choose/choice/choice.ts";
+import { SideBySide } from "../../../../../bench/methods/choose/race/trials.ts";
+import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { hasProgram } from "../../../../skips/skips.ts";

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
-import { findResultContradictions } from "../../../../../bench/publish/validate-result.ts";
+import { findResultContradictions } from "../../../../../bench/addons/publish/validate-result.ts";
 import { parseVariant } from "../../../../../bench/spec/engine-list.ts";
 import type { TunedEngine } from "../../../../../reports/model/choice.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";

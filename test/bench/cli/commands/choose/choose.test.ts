@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { groupIntoCells, resolveSettingName } from "../../../../../bench/methods/claims/cells.ts";
+import { groupIntoCells, resolveSettingName } from "../../../../../bench/addons/claims/cells.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { writeSingleThreadedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";

@@ -9,7 +9,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import type { ExperimentRun } from "../../../../../bench/plan/plan.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
-import { writeFakeRival } from "../../../db-bench/fake-rival.ts";
+import { writeFakeRival } from "../../../addons/rivals/fake-rival.ts";
 import { planYamlLines } from "../../../plan/plans.ts";
 import { cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 

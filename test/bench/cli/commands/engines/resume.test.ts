@@ -8,9 +8,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
+import {
+  findContributionProblems,
+  readContribution,
+} from "../../../../../bench/addons/publish/check.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { findContributionProblems, readContribution } from "../../../../../bench/publish/check.ts";
-import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
+import { formatPublishedResult } from "../../../../../reports/addons/publish/published-text.ts";
 import { parseResult, type Row } from "../../../../../reports/model/result.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";

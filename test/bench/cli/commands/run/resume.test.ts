@@ -6,12 +6,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
+import { formatPublishedResult } from "../../../../../reports/addons/publish/published-text.ts";
 import { getResultAddress } from "../../../../../reports/analysis/address.ts";
 import {
   compareEnvironments,
   fingerprintRows,
 } from "../../../../../reports/analysis/provenance.ts";
-import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";

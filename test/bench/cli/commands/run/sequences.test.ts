@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { run as runFromLibrary } from "../../../../../bench/public.ts";
 import { parseResult, type Row } from "../../../../../reports/model/result.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
-import { writeFakeRival } from "../../../db-bench/fake-rival.ts";
+import { writeFakeRival } from "../../../addons/rivals/fake-rival.ts";
 import { planYamlLines } from "../../../plan/plans.ts";
 import { newDir } from "../../new-dir.ts";
 import { cliWith, inProcessCli } from "../../run-cli.ts";

@@ -1,8 +1,8 @@
 // Tests that all outputs of the gate say one thing about each metric.
 
 import { expect, test } from "vitest";
+import { toExternalRunSet } from "../../../../../bench/addons/tools/external-run-set.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../../bench/methods/gate/ab-test.ts";
-import { toExternalRunSet } from "../../../../../bench/methods/gate/external-run-set.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import type { GateEvaluation } from "../../../../../bench/methods/gate/verdict/evaluation.ts";
 import {

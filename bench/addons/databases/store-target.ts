@@ -1,0 +1,315 @@
+// The run target for an external database such as Redis or PostgreSQL: either one that is already
+// running, or local servers that are started for the run and can have faults injected.
+
+import { completeOptions } from "../../../engines/options.ts";
+import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import { quoteInput, suggestNames } from "../../../workloads/nearest.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import { makeWorkload } from "../../measure/shared-workload.ts";
+import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
+import {
+  checkWorkloadRequirements,
+  getStoreFeatures,
+  getWorkloadRequirements,
+} from "../../measure/workload-requirements.ts";
+import type { PlannedRun, PlannedStore } from "../../plan/planned-run.ts";
+import { StalenessOracle } from "../../staleness/oracle.ts";
+import { checkRegisterHistory } from "../../staleness/registers.ts";
+import { loadTraceReaders } from "../../system/input/run-trace.ts";
+import { StoreError } from "../../system/store-error.ts";
+import { startLoadSources } from "../../targets/load-sources.ts";
+import {
+  keepStoreOpen,
+  type RunTarget,
+  type RunTargetOptions,
+  rejectAllFaults,
+  toSharedWorkload,
+} from "../../targets/run-target.ts";
+import { removeTemporarySpace } from "../../targets/temporary-space.ts";
+import { createServedModule } from "./measured-store.ts";
+import { claimSpace, createSpaceName, type ServedStore, type StoreUse } from "./served-store.ts";
+import { ServerFaults } from "./server-faults.ts";
+import { LOCAL_KINDS, type LocalStore, normaliseServerCounts } from "./start-local.ts";
+import { parseStoreAddress } from "./store-kinds.ts";
+
+/**
+ * Creates the target. Of the connected store, `promise` is its consistency guarantee, `keepsWrites`
+ * means that it never loses an acknowledged write, and `findsPrimaries` that its clients discover
+ * a new primary on their own. `isHurt` allows connecting while too few replicas are up.
+ */
+export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTarget> {
+  const { run, clock, timer, dataDir } = parts;
+  const store = run.store!;
+  const isPreloaded = parts.kept?.changes !== undefined;
+  const servers =
+    store.start === undefined ? undefined : await startLocalServers(parts, store.start);
+  const exited = servers?.watchExits();
+  try {
+    const getAddress = () => servers?.address ?? store.address!;
+    const connectOptions = await createConnectOptions(run, getAddress());
+    const opened = await connectAndClaim(getAddress, connectOptions, !isPreloaded);
+    const current = new CurrentStore(opened, () => {
+      return connect(getAddress(), { ...connectOptions, isHurt: true });
+    });
+    const { clients: _, ...shared } = connectOptions;
+    const { measure, end } = await startLoadSources(parts, {
+      store: { ...shared, address: getAddress(), isLoaded: true },
+    });
+    const isChecked = measure === undefined && allowsStalenessCheck(run);
+    const oracle = isChecked ? new StalenessOracle(clock, false) : undefined;
+    const module = createServedModule(run.engine, opened, connectOptions, {
+      clients: current.clients,
+      ...(oracle && { oracle }),
+    });
+    const onPromoted = async () => {
+      if (opened.findsPrimaries !== true) await current.reconnect();
+    };
+    const { keepsWrites } = opened;
+    const promise = { name: opened.promise, check: checkRegisterHistory };
+    const faults = servers && new ServerFaults(servers, timer, onPromoted);
+    const recover = async () => {
+      await faults!.recover();
+      await current.reconnect();
+    };
+    // Servers that were started for this run need no cleanup: their data is removed with them.
+    const isTemporary = servers === undefined && store.space === undefined;
+    return {
+      clock,
+      timer,
+      isPreloaded,
+      beginsEmpty: !isPreloaded && (store.space === undefined || run.isAged === true),
+      temporarySpace: isTemporary ? connectOptions.space : undefined,
+      module: {
+        ...module,
+        notes: [...(module.notes ?? []), ...describeDurabilityMismatch(run, opened)],
+      },
+      checked: oracle && { client: current.clients[0]!, oracle, promise, keepsWrites },
+      ...(measure && { measure }),
+      durability: opened.durability,
+      ...keepStoreOpen(await module.open(completeOptions({ dir: dataDir.path }))),
+      close: async () => {
+        await end();
+        await faults?.end();
+        if (isTemporary)
+          await removeTemporarySpace(connectOptions.space, () => current.clear(), parts.warn);
+        await current.close();
+        await servers?.close();
+      },
+      exited,
+      injectFaults:
+        faults === undefined ? rejectAllFaults(run) : (planned) => faults.begin(planned),
+      ...(faults === undefined ? {} : { recover }),
+    };
+  } catch (error) {
+    await servers?.close();
+    throw exited?.reason ?? error;
+  }
+}
+
+/**
+ * Connects to the store and claims the run's namespace (`space`) in it. Disconnects if the claim
+ * fails.
+ */
+async function connectAndClaim(
+  getAddress: () => string,
+  options: StoreUse,
+  isNew: boolean,
+): Promise<ServedStore> {
+  const opened = await connect(getAddress(), options);
+  try {
+    const endpoint = redactPasswords(getAddress());
+    await claimSpace(opened, { ...options, endpoint, isNew });
+  } catch (error) {
+    await opened.close();
+    throw error;
+  }
+  return opened;
+}
+
+/** Reads are not checked if the run turns the check off (`isJudged`), or if its records expire. */
+function allowsStalenessCheck(run: PlannedRun): boolean {
+  return run.isJudged !== false && getWorkloadRequirements(run.workload).expireSeconds === 0;
+}
+
+/**
+ * Test-connects to the already running stores that these runs use, and resolves to their addresses
+ * without passwords. Rejects with StoreError if a store cannot be measured.
+ */
+export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]> {
+  const addresses = new Set<string>();
+  const tried = new Set<string>();
+  for (const run of runs) {
+    const address = run.store?.address;
+    if (address === undefined) continue;
+    const connectOptions = { ...(await createConnectOptions(run, address)), clients: 1 };
+    const { workload } = run;
+    const key = JSON.stringify([
+      address,
+      connectOptions.read,
+      connectOptions.write,
+      connectOptions.scans,
+      getWorkloadRequirements(workload),
+    ]);
+    if (tried.has(key)) continue;
+    tried.add(key);
+    const store = await connect(address, connectOptions);
+    try {
+      checkWorkloadRequirements(workload, getStoreFeatures(store.clients[0]!));
+    } finally {
+      await store.close();
+    }
+    addresses.add(redactPasswords(address));
+  }
+  return [...addresses];
+}
+
+/** Removes a space over a new connection. Rejects with StoreError. */
+export async function clearStoreSpace(store: PlannedStore, space: string): Promise<void> {
+  const address = store.address!;
+  const use = { space, ...(await resolveLevels(store, address)), clients: 1, scans: false };
+  const connected = await connect(address, use);
+  await connected.clear().finally(() => connected.close());
+}
+
+function startLocalServers({ run, clock, timer, dataDir }: RunTargetOptions, kind: LocalStore) {
+  const hasPartitions = run.faults.some((fault) => fault.kind === "partition");
+  const { start } = LOCAL_KINDS[kind];
+  const counts = normaliseServerCounts(kind, run.store!);
+  const { durability, memoryBytes } = run;
+  const serverOptions = { ...counts, canCut: hasPartitions, durability, memoryBytes };
+  dataDir.allowTraversal();
+  return start(dataDir.emptyDir("servers"), serverOptions, { clock, timer });
+}
+
+/** Returns a note if the server's configured durability differs from the requested one. */
+function describeDurabilityMismatch(
+  { durability: requested }: PlannedRun,
+  { durability }: ServedStore,
+): string[] {
+  if (durability === requested) return [];
+  return [
+    `the server is configured for durability ${durability}, but ` +
+      `the experiment requests ${requested}`,
+  ];
+}
+
+/**
+ * Rejects with STORE_ADDRESS for an invalid address, and with STORE_LEVEL for an unknown
+ * consistency level.
+ */
+async function createConnectOptions(run: PlannedRun, address: string): Promise<StoreUse> {
+  await loadTraceReaders([run.workload]);
+  const { kinds } = makeWorkload(toSharedWorkload(run));
+  const levels = await resolveLevels(run.store!, address);
+  const scans = kinds.includes(OperationKind.scan);
+  return { space: run.store!.space ?? createSpaceName(), ...levels, clients: run.clients, scans };
+}
+
+/**
+ * Validates the address and consistency levels without contacting a server. Rejects with the same
+ * errors as a run would.
+ */
+export async function checkStore(store: PlannedStore): Promise<void> {
+  await resolveLevels(store, store.address ?? `${store.start}://127.0.0.1`);
+}
+
+async function resolveLevels({ reads, writes }: PlannedStore, address: string) {
+  const { kind } = await parseStoreAddress(address);
+  return {
+    read: resolveLevel("reads", reads, kind.reads),
+    write: resolveLevel("writes", writes, kind.writes),
+  };
+}
+
+function resolveLevel(
+  operations: string,
+  given: string | undefined,
+  known: readonly string[],
+): string {
+  if (given === undefined) return known[0]!;
+  if (known.includes(given)) return given;
+  const text =
+    `unknown consistency level ${quoteInput(given)} for ${operations} on this store; ` +
+    `${suggestNames(given, known)}`;
+  throw new StoreError("STORE_LEVEL", text);
+}
+
+async function connect(address: string, connectOptions: StoreUse): Promise<ServedStore> {
+  const { kind, url } = await parseStoreAddress(address);
+  return kind.connect(url, connectOptions);
+}
+
+/**
+ * The current connection to the store. It is replaced after a failover, when another server handles
+ * the requests.
+ */
+class CurrentStore {
+  readonly clients: readonly StoreClient[];
+  readonly #open: () => Promise<ServedStore>;
+  #store: ServedStore;
+
+  constructor(store: ServedStore, open: () => Promise<ServedStore>) {
+    this.#store = store;
+    this.#open = open;
+    this.clients = store.clients.map((_, i) => new ForwardingClient(() => this.#store.clients[i]!));
+  }
+
+  async reconnect(): Promise<void> {
+    const before = this.#store;
+    this.#store = await this.#open();
+    await before.close();
+  }
+
+  clear(): Promise<void> {
+    return this.#store.clear();
+  }
+
+  close(): Promise<void> {
+    return this.#store.close();
+  }
+}
+
+class ForwardingClient implements StoreClient {
+  /** Whether a write must carry the causal context of an earlier read. */
+  readonly wantsContext: boolean;
+  readonly expires: boolean;
+  readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
+  readonly #getClient: () => StoreClient;
+
+  constructor(getClient: () => StoreClient) {
+    this.#getClient = getClient;
+    const { wantsContext, expires = false, compareAndSet } = getClient();
+    this.wantsContext = wantsContext;
+    this.expires = expires;
+    if (compareAndSet === undefined) return;
+    this.compareAndSet = (...args) => this.#getClient().compareAndSet!(...args);
+  }
+
+  get(key: Uint8Array): Promise<Found> {
+    return this.#getClient().get(key);
+  }
+
+  getFromAll(key: Uint8Array): Promise<Found> {
+    return this.#getClient().getFromAll(key);
+  }
+
+  put(...args: Parameters<StoreClient["put"]>): Promise<Found> {
+    return this.#getClient().put(...args);
+  }
+
+  delete(key: Uint8Array, context?: Uint8Array): Promise<Found> {
+    return this.#getClient().delete(key, context);
+  }
+
+  scan(from: Uint8Array, limit: number): Promise<FoundRange> {
+    return this.#getClient().scan(from, limit);
+  }
+
+  codeOf(error: unknown): string | undefined {
+    return this.#getClient().codeOf(error);
+  }
+
+  isFatal(code: string): boolean {
+    return this.#getClient().isFatal(code);
+  }
+}

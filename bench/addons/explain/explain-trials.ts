@@ -1,0 +1,210 @@
+// Implements `--explain`: after the measurement, one trial of each configuration runs again under a
+// profiler. Invariants:
+//
+//  I1. A profiled run is never a row, an event of type `row`, or an entry of the journal.
+//  I2. A profiled run uses a temporary store, so it cannot change a store that the user keeps.
+//  I3. A profiled run that fails costs only its explanation.
+//
+// The profiler starts before the warm-up, and its samples are cut to the measured part. Starting it
+// later would pause the thread, and so cause the slowest operation itself. Node's `--cpu-prof`
+// cannot leave out the load and the warm-up, and writes nothing when a worker is killed.
+
+import fs from "node:fs";
+import path from "node:path";
+import { formatCountWithNoun } from "../../../reports/format.ts";
+import type { Explanation } from "../../../reports/model/explanation.ts";
+import { parseResult, type Result, type Row } from "../../../reports/model/result.ts";
+import { createSettingDescriber } from "../../../reports/stored/store-keys.ts";
+import type { RunProgress } from "../../measure/progress.ts";
+import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { Session } from "../../run/benchmark.ts";
+import type { ExplainOptions, MeasuredTrial } from "../../run/context.ts";
+import { createExecutor } from "../../run/executor.ts";
+import { toFailure } from "../../run/failure.ts";
+import { emitPhases } from "../../run/phase-events.ts";
+import type { TargetKind } from "../../spec/targets.ts";
+import type { RunFindings } from "./run-explainer.ts";
+
+export interface Explained {
+  readonly explanations: Explanation[];
+  /** The `.cpuprofile` documents, by their path relative to the report. */
+  readonly files: ReadonlyMap<string, string>;
+}
+
+/** A configuration to explain, and the run that first measured it. */
+interface Subject {
+  readonly names: Pick<Explanation, "row" | "label" | "engine" | "benchmark">;
+  readonly origin?: { readonly measured: MeasuredTrial; readonly index: number };
+  findings?: RunFindings;
+  /** Why there are no findings. */
+  problem?: string | undefined;
+}
+
+const UNPROFILED_TARGETS: Partial<Record<TargetKind | (string & {}), string>> = {
+  sim: "virtual time has no CPU time to profile; use --target process or processes",
+  computed: "its values are computed without a store",
+  remote: "ringbench can profile only the nodes that it starts; use --target processes",
+  store: "ringbench cannot profile another database",
+};
+const NOT_MEASURED_HERE =
+  "another program or an earlier command measured it; a new --out measures it again";
+const FILE_NAME_LENGTH_MAX = 100;
+const SECONDS_MIN = 1;
+
+export async function explainTrials(
+  result: Result,
+  trials: readonly MeasuredTrial[],
+  session: Session,
+  options: ExplainOptions & { readonly dataParent: string },
+): Promise<Explained> {
+  const subjects = listSubjects(result, trials);
+  const pending = subjects.filter(({ problem }) => problem === undefined);
+  if (pending.length > 0) {
+    const count = formatCountWithNoun(pending.length, "extra run");
+    session.emit({ type: "info", message: `profiling ${count}, which no verdict includes` });
+  }
+  for (const [measured, group] of Map.groupBy(pending, ({ origin }) => origin!.measured)) {
+    let problem = "the command was interrupted";
+    try {
+      if (!session.signal.aborted) await profileTrial(measured, group, session, options);
+    } catch (error) {
+      if (!session.signal.aborted) problem = `its extra run failed (${toFailure(error).line})`;
+    }
+    for (const subject of group) subject.problem = problem;
+  }
+  const files = new Map<string, string>();
+  const linked = session.out === undefined ? undefined : files;
+  const earlier = subjects.some(isRestored) ? readEarlierExplanations(session.out) : [];
+  const explanations = subjects.map((subject) => {
+    const kept = isRestored(subject) && earlier.find(({ label }) => label === subject.names.label);
+    return kept ? { ...kept, ...subject.names } : toExplanation(subject, linked);
+  });
+  return { explanations, files };
+}
+
+function isRestored({ problem }: Subject): boolean {
+  return problem === NOT_MEASURED_HERE;
+}
+
+/** Returns the findings of the resumed command, whose result is about to be replaced. */
+function readEarlierExplanations(out: string | undefined): Explanation[] {
+  const file = out && path.join(out, "result.json");
+  if (!file || !fs.existsSync(file)) return [];
+  try {
+    const { explanations = [] } = parseResult(fs.readFileSync(file, "utf8"));
+    return explanations.filter(({ operations }) => operations > 0);
+  } catch {
+    // A damaged result must not cost the new one (I3).
+    return [];
+  }
+}
+
+/** Returns one subject for each set of repeats, in the order of the rows. */
+function listSubjects(result: Result, trials: readonly MeasuredTrial[]): Subject[] {
+  // Methods rename and copy rows, but the copies share their nested objects with the original.
+  const identify = (row: Row): object => row.warmup;
+  const origins = new Map(
+    trials.flatMap((measured) => {
+      return measured.rows.map((row, index) => [identify(row), { measured, index }] as const);
+    }),
+  );
+  const describe = createSettingDescriber([result]);
+  const repeats = Map.groupBy(result.rows, (row) => {
+    const { setting, conditions } = describe(row);
+    return [`${setting} ${row.benchmark}`, conditions].filter((part) => part !== "").join(", ");
+  });
+  return [...repeats].map(([label, rows]) => {
+    const [first] = rows as [Row];
+    const { engine, benchmark } = first;
+    const names = { row: result.rows.indexOf(first), label, engine, benchmark };
+    const usable = rows.filter(({ failure }) => failure === undefined);
+    const origin = usable.map((row) => origins.get(identify(row))).find(Boolean);
+    // Some methods remove the target from their rows, so the planned run takes precedence.
+    const target = origin?.measured.trial.runs[0]?.target ?? first.target ?? "engine";
+    const missing = usable.length === 0 ? "its measured runs failed" : NOT_MEASURED_HERE;
+    const problem = UNPROFILED_TARGETS[target] ?? (origin === undefined ? missing : undefined);
+    return { names, ...(origin && { origin }), problem };
+  });
+}
+
+async function profileTrial(
+  { trial, source }: MeasuredTrial,
+  subjects: readonly Subject[],
+  { onTrial: _, ...session }: Session,
+  { dataParent, hasInlining }: ExplainOptions & { readonly dataParent: string },
+): Promise<void> {
+  const byIndex = new Map(subjects.map((subject) => [subject.origin!.index, subject]));
+  // Earlier runs of the trial shape the store, so they are repeated even without a subject.
+  const runs = trial.runs
+    .slice(0, Math.max(...byIndex.keys()) + 1)
+    .map((run): PlannedRun => ({ ...lengthen(run), explain: { hasInlining } }));
+  const profiled: PlannedTrial = {
+    runs,
+    ...(trial.rehearsal && { rehearsal: trial.rehearsal }),
+    ...(trial.isAgeing && { isAgeing: true }),
+    // A profile covers one setting, so settings that shared a cluster get one each.
+    ...(trial.rounds !== undefined && { loadsEachRun: true }),
+  };
+  const { signal, emit } = session;
+  const progress = labelPhases(emitPhases(emit));
+  let findings: RunFindings | undefined;
+  const rows = createExecutor(session, { dataParent, source })(profiled, {
+    signal,
+    progress,
+    onFindings: (found) => {
+      findings = found;
+    },
+  });
+  try {
+    let index = 0;
+    for await (const row of rows) {
+      const subject = byIndex.get(index++);
+      if (row.failure !== undefined && row.invalid === undefined) throw new Error(row.failure);
+      if (subject !== undefined && findings !== undefined && !signal.aborted) {
+        subject.findings = findings;
+      }
+      findings = undefined;
+    }
+  } finally {
+    progress.end(undefined);
+  }
+}
+
+/** The trials of `start` and `choose` can be too short for a profile. */
+function lengthen(run: PlannedRun): PlannedRun {
+  const { operations, seconds = SECONDS_MIN } = run.workload;
+  if (operations > 0 || seconds >= SECONDS_MIN) return run;
+  return { ...run, workload: { ...run.workload, seconds: SECONDS_MIN } };
+}
+
+/** Presents the phases as unmeasured and without rows, so that nobody takes them for results. */
+function labelPhases(progress: RunProgress): RunProgress {
+  return {
+    ...progress,
+    begin: (label) => progress.begin(`profile of ${label}`, false),
+    end: () => progress.end(undefined),
+  };
+}
+
+/** @param files receives the profiles; undefined if no report is written */
+function toExplanation(
+  { names, findings, problem }: Subject,
+  files: Map<string, string> | undefined,
+): Explanation {
+  if (findings === undefined) {
+    const notes = [`It was not profiled, because ${problem}.`];
+    return { ...names, operations: 0, elapsedNs: 0, counters: {}, notes };
+  }
+  const { explanation } = findings;
+  if (files === undefined || explanation.profile === undefined) return { ...names, ...explanation };
+  const threads = explanation.profile.threads.map((thread) => {
+    const text = findings.files.find((each) => each.thread === thread.name)?.text;
+    if (text === undefined) return thread;
+    const name = `${names.label} ${thread.name}`.replace(/[^A-Za-z0-9._]+/g, "-");
+    // The number keeps the names unique, whatever was replaced or cut off.
+    const file = `profiles/${files.size + 1}-${name.slice(-FILE_NAME_LENGTH_MAX)}.cpuprofile`;
+    files.set(file, text);
+    return { ...thread, file };
+  });
+  return { ...names, ...explanation, profile: { ...explanation.profile, threads } };
+}
