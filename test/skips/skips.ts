@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, globSync, mkdtempSync, rmdirSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { findNamespaceProblem } from "../../bench/addons/databases/servers/server-network.ts";
+import { findNamespaceProblem } from "../../bench/addons/databases/servers/network.ts";
 import { checkColdCacheSupport } from "../../bench/run/stores/cold.ts";
 import { canLimitMemory } from "../../bench/system/process/memory-group.ts";
 import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";

@@ -42,7 +42,7 @@ const SERVER_PROCESSES: Exemption = {
   reason: "starts the servers of other stores on this machine",
 };
 const SERVER_NETWORK: Exemption = {
-  path: "bench/addons/databases/servers/server-network.ts",
+  path: "bench/addons/databases/servers/network.ts",
   reason: "creates a virtual network for servers of other stores, which a fault can partition",
 };
 const FAULT_COMMANDS: Exemption = {
@@ -225,7 +225,6 @@ export const BANS: readonly Ban[] = [
         reason: "reports its progress to its parent process synchronously",
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },
-      PAUSE_PROBES,
       { path: "bench/system/", reason: "reads user-supplied files, and creates folders" },
       {
         path: "bench/methods/",
@@ -244,28 +243,8 @@ export const BANS: readonly Ban[] = [
       GATE,
       PROCESS_CLUSTER,
       RESTORE,
-      SERVER_PROCESSES,
       FAULT_COMMANDS,
-      {
-        path: "bench/addons/databases/servers/server-folder.ts",
-        reason: "creates and removes the data directories of local servers",
-      },
-      {
-        path: "bench/addons/databases/servers/server-control.ts",
-        reason: "creates the private folder of the control channel",
-      },
-      {
-        path: "bench/addons/databases/postgres/local.ts",
-        reason: "finds the PostgreSQL programs, and prepares the servers' data directories",
-      },
-      {
-        path: "bench/addons/databases/cassandra/local.ts",
-        reason: "writes the configuration of Cassandra nodes",
-      },
-      {
-        path: "bench/addons/databases/cassandra/programs.ts",
-        reason: "finds or downloads Cassandra",
-      },
+      { path: "bench/addons/", reason: "are commands and targets, with files of their own" },
       {
         path: "bench/stores/cluster/cluster-folder.ts",
         reason: "inspects the folder that the user names",
@@ -286,7 +265,6 @@ export const BANS: readonly Ban[] = [
       { path: "reports/files/write.ts", reason: "writes reports to disk" },
       { path: "reports/page/page.ts", reason: "reads chart.js from its package" },
       { path: "reports/page/client-script.ts", reason: "reads the modules of a page's script" },
-      { path: "bench/addons/publish/site.ts", reason: "maintains the directory of a results site" },
     ],
   },
   {
@@ -418,6 +396,7 @@ export const BANS: readonly Ban[] = [
         GATE,
         GUARD,
       ],
+      { path: "bench/addons/tools/command/", reason: "runs the benchmarks of other tools" },
       ...[FAULT_COMMANDS, SERVER_NETWORK, MICRO_THREADS, DRIVER_BUILDS, CLIENT_HOST],
       {
         path: "bench/fault-suite/recorded-cycles.ts",

@@ -22,6 +22,7 @@ export const HOST_EXEMPTIONS: readonly Exemption[] = [
     path: "bench/methods/gate/checkout/known-engine.ts",
     reason: "returns its result as an exit code",
   },
+  { path: "bench/addons/explain/profiled-node-main.ts", reason: "is the program of a node" },
   { path: "bench/fault-suite/engine-process.ts", reason: "exits without closing its engine" },
 ];
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import {
+  checkAddonImports,
   checkDirections,
   checkFolderCycles,
   checkOptional,
@@ -80,6 +81,17 @@ test("checkFolderCycles finds a cycle between folders of reports/", () => {
   };
   const problems = checkFolderCycles(parseTestFiles(files));
   expect(listProblemLocations(problems)).toEqual(["reports/text/c.ts:1"]);
+});
+
+test("checkAddonImports lets only the list and other add-ons import an add-on", () => {
+  const files = {
+    "bench/addons.ts": 'import "./addons/a/addon.ts";\n',
+    "bench/addons/b/c.ts": 'import "../a/addon.ts";\nimport "../../run/d.ts";\n',
+    "bench/run/d.ts": 'import "../addons.ts";\nimport type { A } from "../addons/a/addon.ts";\n',
+    "reports/page/e.ts": 'await import("../addons/a/f.ts");\n',
+  };
+  const problems = checkAddonImports(parseTestFiles(files));
+  expect(listProblemLocations(problems)).toEqual(["bench/run/d.ts:2", "reports/page/e.ts:1"]);
 });
 
 describe("checkUnusedPackages", () => {

@@ -53,13 +53,33 @@ export function checkDirections(sources: readonly SourceFileInfo[]): Problem[] {
   });
 }
 
+const ADDON_LIST = "bench/addons.ts";
+
+function findAddon(path: string | undefined): string | undefined {
+  return /^(?:bench|reports)\/addons\/([^/]+)\//.exec(path ?? "")?.[1];
+}
+
+/** Finds the imports of add-ons in the core, including those of types and workers. */
+export function checkAddonImports(files: readonly SourceFileInfo[]): Problem[] {
+  const core = files.filter(({ path }) => {
+    return /^(?:bench|reports)\//.test(path) && path !== ADDON_LIST && !findAddon(path);
+  });
+  return core.flatMap(({ path, imports }) => {
+    return imports.flatMap(({ specifier, line }) => {
+      const addon = findAddon(resolveImport(path, specifier));
+      const message = `the core must not import the add-on ${addon}; use a hook of bench/addon.ts`;
+      return addon === undefined ? [] : { path, line, message };
+    });
+  });
+}
+
 /**
  * Finds import cycles between the direct children (folders or files) of bench/, bench/methods/ and
  * reports/, and reports each once. Biome finds only cycles between files. Type-only imports count,
- * but the URLs of workers and child processes (`new URL`) do not.
+ * but the URLs of workers and child processes (`new URL`) do not. Add-ons have their own rule.
  */
 export function checkFolderCycles(files: readonly SourceFileInfo[]): Problem[] {
-  const sources = files.filter(({ path }) => /^(?:bench|reports)\//.test(path));
+  const sources = files.filter(({ path }) => /^(?:bench|reports)\/(?!addon)/.test(path));
   const toNode = (path: string) => /^(?:bench\/(?:methods\/)?|reports\/)[^/]+/.exec(path)![0];
   const knownPaths = new Set(sources.map(({ path }) => path));
   const edges = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();

@@ -4,7 +4,7 @@ import type { Durability } from "../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./servers/local-servers.ts";
-import { findNamespaceProblem } from "./servers/server-network.ts";
+import { findNamespaceProblem } from "./servers/network.ts";
 
 export interface LocalStoreOptions extends LocalOptions {
   /** The number of servers that accept writes. */
@@ -66,8 +66,8 @@ export const LOCAL_KINDS = {
       // event-loop iteration.
       const level = durability === "sync" ? "group" : durability;
       if (options.nodes > 1) {
-        const { startLocalRedisCluster } = await import("./redis/local-cluster.ts");
-        return startLocalRedisCluster(dir, { ...options, durability: level }, linkDeps);
+        const { startRedisCluster } = await import("./redis/local-cluster.ts");
+        return startRedisCluster(dir, { ...options, durability: level }, linkDeps);
       }
       const { startLocalRedis } = await import("./redis/local.ts");
       return startLocalRedis(dir, { ...options, durability: level }, linkDeps);

@@ -1,5 +1,6 @@
 // Entry point of the node processes of a profiled run. It is node-main.ts with a profiler and a
-// recorder of quorum waits, which the parent controls (bench/addons/explain/node-process-observer.ts).
+// recorder of quorum waits, which the parent controls
+// (bench/addons/explain/node-process-observer.ts).
 
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { createNodeCommand } from "../../cli/commands/node.ts";

@@ -1,9 +1,9 @@
 // Matches the benchmarks of another tool between outputs that were read separately.
 //
-// The name of a variant depends on the other variants in its output (reports/addons/tools/identity.ts),
-// and earlier releases pooled them. So two benchmarks match if their printed names are equal, their
-// conditions are compatible, and neither has another such partner. Where that leaves a doubt, the
-// benchmark cannot pass.
+// The name of a variant depends on the other variants in its output
+// (reports/addons/tools/identity.ts), and earlier releases pooled them. So two benchmarks match if
+// their printed names are equal, their conditions are compatible, and neither has another such
+// partner. Where that leaves a doubt, the benchmark cannot pass.
 
 import {
   areCompatible,

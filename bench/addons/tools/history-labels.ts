@@ -1,4 +1,5 @@
-// Removes from a history the labels that have proved to be log lines (reports/addons/tools/labels.ts).
+// Removes from a history the labels that have proved to be log lines
+// (reports/addons/tools/labels.ts).
 //
 // A result of one process cannot show that, so it may store them as conditions. Each of their
 // values would then start a series that is too short for a verdict.

@@ -1,5 +1,6 @@
 // Adapts the Chart.js configuration of a chart to a figure in a paper, where the plot should get
-// most of a small area. Only reports/addons/charts/draw-charts.ts loads this module; pages do not have it.
+// most of a small area. Only reports/addons/charts/draw-charts.ts loads this module; pages do not
+// have it.
 //
 //  - Text is small, and padding is tight.
 //  - The legend is a table above the plot, in which long labels wrap.

@@ -37,7 +37,7 @@ interface LocalClusterOptions extends LocalOptions {
 }
 
 /** Rejects with the errors of `startServers`. */
-export function startLocalRedisCluster(
+export function startRedisCluster(
   dir: string,
   { nodes, replicas, durability = "os", ...options }: LocalClusterOptions,
   linkDeps: ServerLinkDeps,

@@ -7,8 +7,8 @@ import { HOST } from "../../../faults/free-ports.ts";
 import { type PortBlock, reservePortBlock, reserveSamePorts } from "../../../faults/port-block.ts";
 import { type ServerLinkDeps, ServerLinks } from "../../../faults/server-links.ts";
 import { StoreError } from "../../../system/store-error.ts";
+import { ServerNetwork } from "./network.ts";
 import { ServerFolder } from "./server-folder.ts";
-import { ServerNetwork } from "./server-network.ts";
 import { ServerProcesses } from "./server-processes.ts";
 
 /** The servers of one store, with names like `redis-1`. Faults target a server by its name. */

@@ -53,7 +53,7 @@ function createUnprofiled(...notes: string[]): GateExplanation {
 
 async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
   const { renderDifferentialPage } = await import(
-    "../../../../reports/addons/explain/page/differential-page.ts"
+    "../../../../reports/addons/explain/page/differential.ts"
   );
   const page = await renderDifferentialPage(
     redactDocument(

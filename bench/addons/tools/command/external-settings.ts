@@ -1,4 +1,5 @@
-// Decides in an A/B test which labels of another tool are settings (reports/addons/tools/labels.ts).
+// Decides in an A/B test which labels of another tool are settings
+// (reports/addons/tools/labels.ts).
 //
 // One run cannot show that, and a benchmark must keep its name throughout an A/B test. If there are
 // labels, the first pairs are therefore measured ahead, and then handed to the test one by one.

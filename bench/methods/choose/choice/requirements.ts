@@ -41,7 +41,7 @@ import { formatDigits } from "../../../../reports/format.ts";
 import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { LARGE_GROWTH_FACTOR } from "../../../../reports/text/cost-notes.ts";
-import { explainBareShare, parseMetricValue } from "../../../spec/metric-values.ts";
+import { explainBareShare, parseMetricValue } from "../../../system/metric-values.ts";
 import { toTrialsNeeded } from "./ordering.ts";
 
 export interface Requirement {

@@ -7,7 +7,7 @@ import {
 import { findMetric, type Metric } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
-import { parseMetricValue } from "../../../spec/metric-values.ts";
+import { parseMetricValue } from "../../../system/metric-values.ts";
 import { COUNT_UNITS, explainSeparators } from "../../../system/quantity.ts";
 import { isSpeedMetric } from "../run-set.ts";
 

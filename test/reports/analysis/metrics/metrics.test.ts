@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseMetricValue } from "../../../../bench/spec/metric-values.ts";
+import { parseMetricValue } from "../../../../bench/system/metric-values.ts";
 import {
   FALSE_READS,
   findMetric,

@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { redisClusterKind } from "../../../../../bench/addons/databases/redis/cluster.ts";
-import { startLocalRedisCluster } from "../../../../../bench/addons/databases/redis/local-cluster.ts";
+import { startRedisCluster } from "../../../../../bench/addons/databases/redis/local-cluster.ts";
 import { redisKind } from "../../../../../bench/addons/databases/redis/redis.ts";
 import type { StoreUse } from "../../../../../bench/addons/databases/served-store.ts";
 import type { LocalServers } from "../../../../../bench/addons/databases/servers/local-servers.ts";
@@ -45,7 +45,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     beforeAll(async () => {
       const systemTime = { clock: systemClock, timer: systemTimer };
       const shape = { nodes: 3, replicas: 1 };
-      servers = await startLocalRedisCluster(path.join(dir, "data"), shape, systemTime);
+      servers = await startRedisCluster(path.join(dir, "data"), shape, systemTime);
       port = Number(new URL(servers.address).port);
       const nodes = String(await sendCommand(port, "CLUSTER", "NODES"));
       const findPorts = (role: string) => {

@@ -7,10 +7,10 @@ import {
   sendRedisCommand,
   startLocalRedis,
 } from "../../../../../bench/addons/databases/redis/local.ts";
-import { startLocalRedisCluster } from "../../../../../bench/addons/databases/redis/local-cluster.ts";
+import { startRedisCluster } from "../../../../../bench/addons/databases/redis/local-cluster.ts";
 import type { ServedStore, StoreUse } from "../../../../../bench/addons/databases/served-store.ts";
 import type { LocalServers } from "../../../../../bench/addons/databases/servers/local-servers.ts";
-import { findNamespaceProblem } from "../../../../../bench/addons/databases/servers/server-network.ts";
+import { findNamespaceProblem } from "../../../../../bench/addons/databases/servers/network.ts";
 import { LOCAL_KINDS } from "../../../../../bench/addons/databases/start-local.ts";
 import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
@@ -45,7 +45,7 @@ async function start(shape: {
   keeps?: boolean;
   canCut?: boolean;
 }): Promise<LocalServers> {
-  const servers = await startLocalRedisCluster(dir, { nodes: 3, ...shape }, SYSTEM_TIME);
+  const servers = await startRedisCluster(dir, { nodes: 3, ...shape }, SYSTEM_TIME);
   cleanups.push(() => servers.close());
   return servers;
 }

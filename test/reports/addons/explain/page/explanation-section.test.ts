@@ -1,7 +1,7 @@
 // Checks the section on explanations and the differential page, as text and in a real browser.
 
 import { describe, expect, test } from "vitest";
-import { renderDifferentialPage } from "../../../../../reports/addons/explain/page/differential-page.ts";
+import { renderDifferentialPage } from "../../../../../reports/addons/explain/page/differential.ts";
 import { buildFlameSpec } from "../../../../../reports/addons/explain/page/flame-graph.ts";
 import type { Explanation, Profile } from "../../../../../reports/model/explanation.ts";
 import { reportHtml } from "../../../../../reports/page/report-page.ts";

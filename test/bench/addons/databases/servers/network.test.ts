@@ -5,7 +5,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import {
   findNamespaceProblem,
   ServerNetwork,
-} from "../../../../../bench/addons/databases/servers/server-network.ts";
+} from "../../../../../bench/addons/databases/servers/network.ts";
 import { LOCAL_KINDS } from "../../../../../bench/addons/databases/start-local.ts";
 
 afterEach(() => {
@@ -30,7 +30,7 @@ test.skipIf(findNamespaceProblem() !== undefined)(
   "with network namespaces: a killed process leaves no network behind",
   async () => {
     const program = `
-    import { ServerNetwork } from "./bench/addons/databases/servers/server-network.ts";
+    import { ServerNetwork } from "./bench/addons/databases/servers/network.ts";
     const network = await ServerNetwork.open(["a", "b"]);
     console.log(network.getHost("a").split(".")[2]);
     setInterval(() => {}, 1e6);`;

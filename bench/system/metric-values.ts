@@ -10,7 +10,7 @@ import {
   parseTime,
   removeRateSuffix,
   type Units,
-} from "../system/quantity.ts";
+} from "./quantity.ts";
 
 const UNITS: Readonly<Record<MetricUnit, Units>> = {
   "ops/s": COUNT_UNITS,

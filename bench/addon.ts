@@ -1,0 +1,10 @@
+// What an add-on can contribute to the core.
+//
+// Every process loads the list (addons.ts), including that of each trial. So the `addon.ts` of an
+// add-on has only data and dynamic imports, and its code is loaded when a user asks for it.
+
+import type { CommandTable } from "./cli/program.ts";
+
+export interface Addon {
+  readonly commands?: CommandTable;
+}

@@ -1,0 +1,15 @@
+// Describes recorded traffic, and saves and reads models of it.
+
+import type { Addon } from "../../addon.ts";
+import { COMMAND_GROUPS } from "../../cli/command-groups.ts";
+
+export const TRACE_ADDON: Addon = {
+  commands: {
+    trace: {
+      group: COMMAND_GROUPS.compare,
+      summary: "describe recorded traffic, size a cache, and save a model",
+      about: "describe recorded traffic, find the cache size it needs, and save a model",
+      load: async () => (await import("./command.ts")).createTraceCommand,
+    },
+  },
+};
