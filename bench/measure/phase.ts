@@ -21,6 +21,7 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../../workloads/workload.ts";
+import { createRecorder } from "../addons/explain/observed-recorder.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import type { TakeTurn } from "./checks/thread-turns.ts";
 import { GroupTarget } from "./group-target.ts";
@@ -45,7 +46,6 @@ import { NativeLoop } from "./native/native-loop.ts";
 import type { ScanSource } from "./native/scan-source.ts";
 import type { Progress } from "./progress.ts";
 import { diffNodeCounters, type NodeCounters } from "./record/node-counters.ts";
-import { createRecorder } from "./record/observed-recorder.ts";
 import type { Recorder, Recording } from "./record/recorder.ts";
 import type { OperationStatus } from "./record/series.ts";
 import type { Watch, WatchedFields } from "./record/watch.ts";

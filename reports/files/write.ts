@@ -19,7 +19,6 @@
 
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { CLAIM_FILES } from "../addons/claims/claims.ts";
 import { labelResults } from "../analysis/groups.ts";
 import {
   decodeRowHistogram,
@@ -33,6 +32,7 @@ import type { Result, Row } from "../model/result.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
 import { createSettingDescriber } from "../stored/store-keys.ts";
 import { toSingleLine } from "../text/layout/plain-text.ts";
+import { CLAIM_FILES } from "./claims.ts";
 import { formatEventsCsv, formatMediansCsv, formatRowsCsv, formatSamplesCsv } from "./csv.ts";
 import { formatIntervalsCsv } from "./interval-csv.ts";
 import { formatPercentileDistribution } from "./percentile-text.ts";

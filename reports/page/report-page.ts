@@ -6,7 +6,6 @@
 //     run in virtual time.
 //  3. The methodology.
 
-import { renderExplanationSection } from "../addons/explain/page/explanation-section.ts";
 import { listAgeingStudies } from "../analysis/ageing.ts";
 import { markSubjects } from "../analysis/bindings.ts";
 import { withMedianChoices } from "../analysis/choice/metrics.ts";
@@ -36,6 +35,7 @@ import { type StatedVerdict, stateSetVerdict } from "../text/verdict-text.ts";
 import type { ChartSpec } from "./chart-spec.ts";
 import { createMetricBarChart } from "./charts/charts.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./charts/thinning.ts";
+import { renderExplanationSection } from "./explanation/explanation-section.ts";
 import { html, type Markup, renderPanel } from "./html/markup.ts";
 import { type ComparedResults, renderOpening } from "./opening.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";

@@ -7,9 +7,9 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { runVersion } from "../../bench/methods/gate/versions.ts";
 import type { DataDir } from "../../bench/system/data-dir.ts";
-import { describeQuorumWaits } from "../../reports/addons/explain/text/quorum-wait-text.ts";
-import { describeTail } from "../../reports/addons/explain/text/tail-text.ts";
 import type { Cause } from "../../reports/model/explanation.ts";
+import { describeQuorumWaits } from "../../reports/text/explanation/quorum-wait-text.ts";
+import { describeTail } from "../../reports/text/explanation/tail-text.ts";
 
 const ENGINE_FILE = fileURLToPath(new URL("./paused-engine.ts", import.meta.url));
 

@@ -32,8 +32,8 @@ import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { readResultInput } from "../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../system/output/file-kinds.ts";
 import { shareResult } from "../../system/redaction.ts";
+import { explainStepMetric } from "../../system/step-names.ts";
 import { UsageError } from "../../system/usage.ts";
-import { explainStepMetric } from "../claims/step-names.ts";
 
 const EXAMPLE = `
 Examples:

@@ -14,6 +14,7 @@ import { parseStatement, type Statement } from "../../../reports/analysis/statem
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
 import { explainBareShare, parseMetricValue } from "../../system/metric-values.ts";
+import { explainStepSyntax } from "../../system/step-names.ts";
 import {
   type Cell,
   matchesSelectors,
@@ -21,7 +22,6 @@ import {
   resolveSettingName,
   type Selector,
 } from "./cells.ts";
-import { explainStepSyntax } from "./step-names.ts";
 
 /** The value that a metric is compared with. */
 export type Bound =

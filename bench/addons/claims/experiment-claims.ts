@@ -8,7 +8,6 @@ import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
-import { findClaimAcrossSplit } from "../../methods/experiment/split.ts";
 import { parseMetricRequest } from "../../methods/gate/verdict/metric-request.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
@@ -16,13 +15,14 @@ import type { Experiment } from "../../spec/experiment-file.ts";
 import { claims } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
+import { explainMissingStep, explainStepMetric } from "../../system/step-names.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
+import { findClaimAcrossSplit } from "../shards/split.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { listCases } from "./checks.ts";
 import { parseClaim } from "./claim.ts";
 import { describeRepeatsNeeded, evaluateClaims, findUndecidable } from "./evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "./reevaluate.ts";
-import { explainMissingStep, explainStepMetric } from "./step-names.ts";
 
 /** An engine that the experiment file names but that is not installed on this machine. */
 interface MissingEngine {

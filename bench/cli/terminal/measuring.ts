@@ -3,10 +3,10 @@
 
 import type { Command } from "commander";
 import { sum } from "../../../engines/sum.ts";
-import { formatExplanations } from "../../../reports/addons/explain/text/explanation-text.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCommand, formatCountWithNoun } from "../../../reports/format.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { formatExplanations } from "../../../reports/text/explanation/explanation-text.ts";
 import { type TextLine, toPlainText } from "../../../reports/text/layout/table.ts";
 import { listNotes } from "../../../reports/text/notes.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";

@@ -37,11 +37,11 @@ import {
   formatOverallVerdict,
   stateSetVerdict,
 } from "../../../reports/text/verdict-text.ts";
-import { computeClaimsExitCode, formatClaimsTable } from "../../addons/claims/claims-text.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { formatAgeingLines } from "./ageing-lines.ts";
+import { computeClaimsExitCode, formatClaimsTable } from "./claims-text.ts";
 import type { TableOptions } from "./column-omissions.ts";
 import { formatRowHistograms } from "./histogram-text.ts";
 import { formatLevelAnswer, formatLevelGrids } from "./level-table.ts";

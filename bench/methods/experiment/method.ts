@@ -25,6 +25,7 @@ import {
   findSharedStore,
   planShard,
 } from "../../addons/shards/shard.ts";
+import { applySplit } from "../../addons/shards/split.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
 import { type ExperimentPlan, type ExperimentRun, planRuns, replaceRuns } from "../../plan/plan.ts";
@@ -68,7 +69,6 @@ import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { removeDeadRuns } from "./leftovers.ts";
-import { applySplit } from "./split.ts";
 
 const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };
 

@@ -37,12 +37,12 @@ import {
 import { RESULT_SCHEMA_VERSION } from "../../../reports/model/document.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
+import { isCompleteRow, listReusableEntries } from "../../addons/shards/attempts.ts";
 import { listBlocks, type Shard } from "../../addons/shards/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
 import { type CodeFile, listCodeHashes, listTraces } from "../../plan/user-code.ts";
 import { getRingbenchVersion } from "../../system/package-info.ts";
-import { isCompleteRow, listReusableEntries } from "./attempts.ts";
 import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
 import { isSamePlan, JournalRedaction } from "./journal-redaction.ts";
 

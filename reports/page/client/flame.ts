@@ -1,12 +1,8 @@
 // Draws flame graphs. Frames are buttons placed in percent, so they follow the width and the theme
 // of the page, and the paper, without being drawn again.
 
-import type {
-  FlameFunction,
-  FlameSpec,
-  FlameThread,
-} from "../../addons/explain/page/explanation-spec.ts";
 import { formatCountWithNoun, formatNanoseconds } from "../../format.ts";
+import type { FlameFunction, FlameSpec, FlameThread } from "../explanation/explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 
 const ROW_PX = 20;

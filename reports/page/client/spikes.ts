@@ -1,8 +1,8 @@
 // Draws the slowest operations of a profiled run over time, and leads to them from the charts of
 // latency over time.
 
-import type { Spike, SpikeSpec } from "../../addons/explain/page/explanation-spec.ts";
 import { formatDuration, formatNanoseconds } from "../../format.ts";
+import type { Spike, SpikeSpec } from "../explanation/explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
 import { Chart } from "./page.ts";
 

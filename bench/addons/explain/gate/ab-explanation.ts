@@ -53,7 +53,7 @@ function createUnprofiled(...notes: string[]): GateExplanation {
 
 async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
   const { renderDifferentialPage } = await import(
-    "../../../../reports/addons/explain/page/differential.ts"
+    "../../../../reports/addons/explain/differential.ts"
   );
   const page = await renderDifferentialPage(
     redactDocument(

@@ -6,7 +6,6 @@ import path from "node:path";
 import type { Command } from "commander";
 import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
 import { ELSEWHERE } from "../../../../reports/redaction/paths.ts";
-import { reportClaims } from "../../../addons/claims/claims-text.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
 import { formatGrowth } from "../../../methods/choose/choice/format-choice.ts";
 import {
@@ -25,6 +24,7 @@ import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
+import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import { suggestAfterChoose } from "./next-step.ts";

@@ -16,7 +16,6 @@ import {
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
-import { computeClaimsExitCode, formatClaimsTable } from "../../../addons/claims/claims-text.ts";
 import {
   chooseExternalPaths,
   summarizeIfExternal,
@@ -33,6 +32,7 @@ import { createLocalRedactor, redactDocument, shareResult } from "../../../syste
 import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
+import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
 import { COPY_MARK_ENTRY, isCopy, markCopy, refuseOtherResult } from "./copied-result.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 

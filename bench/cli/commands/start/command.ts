@@ -7,7 +7,6 @@ import type { Result } from "../../../../reports/model/result.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
 import type { TextLine } from "../../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../../reports/text/layout/wrap.ts";
-import { reportClaims } from "../../../addons/claims/claims-text.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { describeStartQuorums } from "../../../methods/quorum/answer/start-advice.ts";
 import {
@@ -21,6 +20,7 @@ import { type Exit, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { reportClaims } from "../../terminal/claims-text.ts";
 import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";

@@ -11,11 +11,11 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
-import { explainStepMetric } from "../../../addons/claims/step-names.ts";
 import {
   describeHiddenCrash,
   listExternalDefaults,
 } from "../../../addons/tools/external-run-set.ts";
+import { explainStepMetric } from "../../../system/step-names.ts";
 import { explainUnlikeDefinitions } from "../client-changes.ts";
 import { GateError } from "../gate-error.ts";
 import {

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import {
-  computeClaimsExitCode,
-  formatClaimsTable,
-} from "../../../../bench/addons/claims/claims-text.ts";
 import { evaluateReproduction } from "../../../../bench/addons/claims/reevaluate.ts";
 import { findAgreement } from "../../../../bench/addons/claims/repeated.ts";
 import { checkAgreement } from "../../../../bench/addons/publish/validate-agreement.ts";
+import {
+  computeClaimsExitCode,
+  formatClaimsTable,
+} from "../../../../bench/cli/terminal/claims-text.ts";
 import { formatPublishedResult } from "../../../../reports/addons/publish/published-text.ts";
 import { parsePublished } from "../../../../reports/model/published.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";

@@ -5,8 +5,8 @@ import {
   QuorumRecorder,
   summarizeQuorumWaits,
 } from "../../../../bench/addons/explain/quorum-recorder.ts";
-import { describeQuorumWaits } from "../../../../reports/addons/explain/text/quorum-wait-text.ts";
 import type { QuorumWait } from "../../../../reports/model/explanation.ts";
+import { describeQuorumWaits } from "../../../../reports/text/explanation/quorum-wait-text.ts";
 import { bytes, runInCluster } from "../../../cluster/replication/small-cluster.ts";
 
 it("names the replica that did not respond to requests that timed out", async () => {

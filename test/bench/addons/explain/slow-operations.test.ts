@@ -9,7 +9,7 @@ import type { MeasuredStore } from "../../../../bench/measure/store.ts";
 import {
   describeTail,
   describeUnmeasuredCauses,
-} from "../../../../reports/addons/explain/text/tail-text.ts";
+} from "../../../../reports/text/explanation/tail-text.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 
 const MS = 1e6;

@@ -1,12 +1,12 @@
 // Formats the claims of a result for CI: Markdown for the job summary, JUnit XML for test reports.
 
-import { formatJunitReport } from "../../files/junit.ts";
-import type { Result } from "../../model/result.ts";
-import { describeRowBindings } from "../../text/bindings-text.ts";
-import { isProvisional, listClaimGaps } from "../../text/claim-gaps.ts";
-import { buildClaimRows, CLAIM_HEAD } from "../../text/claim-text.ts";
-import { formatMarkdownTable } from "../../text/layout/markdown-table.ts";
-import { escapeMarkdownLine } from "../../text/layout/plain-text.ts";
+import type { Result } from "../model/result.ts";
+import { describeRowBindings } from "../text/bindings-text.ts";
+import { isProvisional, listClaimGaps } from "../text/claim-gaps.ts";
+import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
+import { formatMarkdownTable } from "../text/layout/markdown-table.ts";
+import { escapeMarkdownLine } from "../text/layout/plain-text.ts";
+import { formatJunitReport } from "./junit.ts";
 
 const SUITE = "ringbench claims";
 

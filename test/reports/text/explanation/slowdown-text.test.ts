@@ -1,17 +1,17 @@
 // Checks the sentences on why a store is slower, with fixed profiles that have planted delays.
 
 import { expect, test } from "vitest";
-import { formatExplanations } from "../../../../../reports/addons/explain/text/explanation-text.ts";
+import type { Explanation, Layer } from "../../../../reports/model/explanation.ts";
+import type { Result, Row } from "../../../../reports/model/result.ts";
+import { reportHtml } from "../../../../reports/page/report-page.ts";
+import { formatExplanations } from "../../../../reports/text/explanation/explanation-text.ts";
 import {
   describeShortProfiles,
   describeSlowdowns,
-} from "../../../../../reports/addons/explain/text/slowdown-text.ts";
-import type { Explanation, Layer } from "../../../../../reports/model/explanation.ts";
-import type { Result, Row } from "../../../../../reports/model/result.ts";
-import { reportHtml } from "../../../../../reports/page/report-page.ts";
-import { toPlainText } from "../../../../../reports/text/layout/table.ts";
-import { makeResult, makeRow } from "../../../fixture.ts";
-import { makeRace } from "../../../race-fixture.ts";
+} from "../../../../reports/text/explanation/slowdown-text.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
+import { makeResult, makeRow } from "../../fixture.ts";
+import { makeRace } from "../../race-fixture.ts";
 
 /** Each stack is a list of `name|layer|file`, from the outside in. */
 const STACKS = {

@@ -3,8 +3,8 @@
 // The graph is our own because the libraries are several times as large: flame-chart-js 3.3.0 has
 // 93 kB minified, and d3-flame-graph 5.0.0 has 13 kB and needs eight d3 packages.
 
-import type { Profile, ProfiledFunction } from "../../../model/explanation.ts";
-import { html, type Markup, toScriptJson } from "../../../page/html/markup.ts";
+import type { Profile, ProfiledFunction } from "../../model/explanation.ts";
+import { html, type Markup, toScriptJson } from "../html/markup.ts";
 import type { FlameFrame, FlameFunction, FlameSpec } from "./explanation-spec.ts";
 
 /** These limits bound the size of a page, and the recursion over a call tree. */

@@ -1,13 +1,13 @@
 // Checks the section on explanations and the differential page, as text and in a real browser.
 
 import { describe, expect, test } from "vitest";
-import { renderDifferentialPage } from "../../../../../reports/addons/explain/page/differential.ts";
-import { buildFlameSpec } from "../../../../../reports/addons/explain/page/flame-graph.ts";
-import type { Explanation, Profile } from "../../../../../reports/model/explanation.ts";
-import { reportHtml } from "../../../../../reports/page/report-page.ts";
-import { makeResult, makeRow } from "../../../fixture.ts";
-import { findChromium } from "../../../page/browser.ts";
-import { setUpReportPages } from "../../../page/browser-page.ts";
+import { renderDifferentialPage } from "../../../../reports/addons/explain/differential.ts";
+import type { Explanation, Profile } from "../../../../reports/model/explanation.ts";
+import { buildFlameSpec } from "../../../../reports/page/explanation/flame-graph.ts";
+import { reportHtml } from "../../../../reports/page/report-page.ts";
+import { makeResult, makeRow } from "../../fixture.ts";
+import { findChromium } from "../browser.ts";
+import { setUpReportPages } from "../browser-page.ts";
 
 const MARKUP = "</script><img src=x onerror=alert(1)>";
 

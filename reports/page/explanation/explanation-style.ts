@@ -4,7 +4,7 @@
 // The hues of layers and causes follow the palette of Okabe and Ito, and changes run from blue to
 // orange, so that readers with colour blindness can distinguish them.
 
-import type { Cause, Layer } from "../../../model/explanation.ts";
+import type { Cause, Layer } from "../../model/explanation.ts";
 
 const LAYER_FILLS: Record<Layer, string> = {
   harness: "#7cc4ee",

@@ -1,25 +1,29 @@
 // Writes the sentences that open the output of `--explain`: where each slower store spends its
 // additional time, and which runs were too short to say.
 
-import { markSubjects } from "../../../analysis/bindings.ts";
+import { markSubjects } from "../../analysis/bindings.ts";
 import {
   buildComparisonSets,
   computeSpread,
   type Group,
   listReportSubjects,
-} from "../../../analysis/groups.ts";
-import { type Metric, OPS_PER_SEC } from "../../../analysis/metrics/metrics.ts";
+} from "../../analysis/groups.ts";
+import { type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import {
+  type Activity,
+  compareProfiles,
+  NOTABLE_SHARE,
+} from "../../analysis/profile-difference.ts";
 import {
   chooseRankingMetric,
   computeSetVerdict,
   findDoubtfulLeads,
   findExclusionReason,
-} from "../../../analysis/verdict.ts";
-import { formatFirstNames, formatNanoseconds, joinWithConjunction } from "../../../format.ts";
-import { type Profile, RELIABLE_SAMPLES_MIN } from "../../../model/explanation.ts";
-import type { Result } from "../../../model/result.ts";
-import { shortenStoreNames } from "../../../text/names/store-names.ts";
-import { type Activity, compareProfiles, NOTABLE_SHARE } from "../profile-difference.ts";
+} from "../../analysis/verdict.ts";
+import { formatFirstNames, formatNanoseconds, joinWithConjunction } from "../../format.ts";
+import { type Profile, RELIABLE_SAMPLES_MIN } from "../../model/explanation.ts";
+import type { Result } from "../../model/result.ts";
+import { shortenStoreNames } from "../names/store-names.ts";
 
 const ACTIVITY_NAMES: Readonly<Record<Activity, string>> = {
   script: "the engine's JavaScript",

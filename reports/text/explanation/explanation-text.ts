@@ -1,15 +1,10 @@
 // Formats the findings of `--explain` for a terminal.
 
-import { formatNanoseconds } from "../../../format.ts";
-import { type Explanation, LAYERS, type Layer, type Profile } from "../../../model/explanation.ts";
-import type { Result } from "../../../model/result.ts";
-import { toSingleLine } from "../../../text/layout/plain-text.ts";
-import {
-  formatPlainTable,
-  formatTable,
-  type TextLine,
-  withStyle,
-} from "../../../text/layout/table.ts";
+import { formatNanoseconds } from "../../format.ts";
+import { type Explanation, LAYERS, type Layer, type Profile } from "../../model/explanation.ts";
+import type { Result } from "../../model/result.ts";
+import { toSingleLine } from "../layout/plain-text.ts";
+import { formatPlainTable, formatTable, type TextLine, withStyle } from "../layout/table.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "./slowdown-text.ts";
 import { describeTail, describeUnmeasuredCauses, formatShare } from "./tail-text.ts";

@@ -1,19 +1,23 @@
 // The section on what `--explain` found: time by layer and by function, and the causes of the tail.
 
-import { formatCount, formatNanoseconds, formatPercent } from "../../../format.ts";
+import { formatCount, formatNanoseconds, formatPercent } from "../../format.ts";
 import {
   CAUSES,
   type Explanation,
   LAYERS,
   type Layer,
   type Profile,
-} from "../../../model/explanation.ts";
-import type { Result, Row } from "../../../model/result.ts";
-import { html, type Markup, toScriptJson } from "../../../page/html/markup.ts";
-import { renderTable } from "../../../page/html/table.ts";
-import { describeQuorumWaits } from "../text/quorum-wait-text.ts";
-import { describeShortProfiles, describeSlowdowns } from "../text/slowdown-text.ts";
-import { CAUSE_NAMES, describeTail, describeUnmeasuredCauses } from "../text/tail-text.ts";
+} from "../../model/explanation.ts";
+import type { Result, Row } from "../../model/result.ts";
+import { describeQuorumWaits } from "../../text/explanation/quorum-wait-text.ts";
+import { describeShortProfiles, describeSlowdowns } from "../../text/explanation/slowdown-text.ts";
+import {
+  CAUSE_NAMES,
+  describeTail,
+  describeUnmeasuredCauses,
+} from "../../text/explanation/tail-text.ts";
+import { html, type Markup, toScriptJson } from "../html/markup.ts";
+import { renderTable } from "../html/table.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
 import {
   buildFlameSpec,

@@ -2,9 +2,9 @@
 // `Recorder.record`, so that a measured run executes no instruction for it.
 
 import type { OperationKind } from "../../../workloads/workload.ts";
-import { Outcome } from "../target.ts";
-import { Recorder, type RecorderOptions } from "./recorder.ts";
-import type { MeasurementObserver } from "./watch.ts";
+import { Recorder, type RecorderOptions } from "../../measure/record/recorder.ts";
+import type { MeasurementObserver } from "../../measure/record/watch.ts";
+import { Outcome } from "../../measure/target.ts";
 
 export function createRecorder(
   observer: MeasurementObserver | undefined,

@@ -7,9 +7,9 @@
 //     activities of an engine are therefore compared as their sum.
 //  4. A difference counts if it exceeds the sampling error, corrected for the number of activities.
 
-import { DEFAULT_ERROR_RATE } from "../../analysis/statistics/compare.ts";
-import { quantileOfNormal } from "../../analysis/statistics/distributions.ts";
-import type { Profile, ProfiledFunction } from "../../model/explanation.ts";
+import type { Profile, ProfiledFunction } from "../model/explanation.ts";
+import { DEFAULT_ERROR_RATE } from "./statistics/compare.ts";
+import { quantileOfNormal } from "./statistics/distributions.ts";
 
 const ENGINE_ACTIVITIES = ["script", "read", "write", "sync", "native", "idle"] as const;
 const ACTIVITIES = [...ENGINE_ACTIVITIES, "gc", "harness", "cluster", "loop", "core"] as const;

@@ -2,14 +2,14 @@
 // other, and may therefore be measured on different machines.
 
 import { isAcrossSplit } from "../../../reports/analysis/blocks.ts";
-import { type Cell, groupIntoCells, resolveSettingName } from "../../addons/claims/cells.ts";
-import { listCases } from "../../addons/claims/checks.ts";
-import { parseClaim } from "../../addons/claims/claim.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { isVirtual } from "../../spec/targets.ts";
+import { type Cell, groupIntoCells, resolveSettingName } from "../claims/cells.ts";
+import { listCases } from "../claims/checks.ts";
+import { parseClaim } from "../claims/claim.ts";
 
 /**
  * Labels each real-time run with its values of the split factors. Throws ExperimentError for a name

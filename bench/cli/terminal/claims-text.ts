@@ -13,8 +13,8 @@ import { isProvisional, listClaimGaps } from "../../../reports/text/claim-gaps.t
 import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import { formatPlainTable } from "../../../reports/text/layout/table.ts";
-import type { CliContext } from "../../cli/context.ts";
 import { Exit } from "../../system/usage.ts";
+import type { CliContext } from "../context.ts";
 
 export function computeClaimsExitCode(result: Result): Exit {
   const { claims = [], merge } = result;

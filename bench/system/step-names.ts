@@ -4,9 +4,9 @@ import {
   findMetric,
   STEP_STATISTIC_NAMES,
   splitStepMetricName,
-} from "../../../reports/analysis/metrics/metrics.ts";
-import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
-import type { Cell } from "./cells.ts";
+} from "../../reports/analysis/metrics/metrics.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
+import type { Cell } from "../addons/claims/cells.ts";
 
 /** Returns undefined unless the word begins with `steps.` and is not the name of a metric. */
 export function explainStepSyntax(word: string): string | undefined {

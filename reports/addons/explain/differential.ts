@@ -1,10 +1,14 @@
 // The page of differential flame graphs, which shows in which stacks two versions differ.
 
-import { formatCountWithNoun } from "../../../format.ts";
-import type { Profile } from "../../../model/explanation.ts";
-import { html, type Markup } from "../../../page/html/markup.ts";
-import { renderFlamePage, renderPageHeader } from "../../../page/page.ts";
-import { buildFlameSpec, renderColourLegend, renderFlameGraph } from "./flame-graph.ts";
+import { formatCountWithNoun } from "../../format.ts";
+import type { Profile } from "../../model/explanation.ts";
+import {
+  buildFlameSpec,
+  renderColourLegend,
+  renderFlameGraph,
+} from "../../page/explanation/flame-graph.ts";
+import { html, type Markup } from "../../page/html/markup.ts";
+import { renderFlamePage, renderPageHeader } from "../../page/page.ts";
 
 interface ProfileComparison {
   readonly label: string;

@@ -8,8 +8,8 @@
 
 import { compareEnvironments } from "../../../reports/analysis/provenance.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { Block } from "../../addons/shards/blocks.ts";
-import type { JournalEntry, JournalSession } from "./journal-entry.ts";
+import type { JournalEntry, JournalSession } from "../../run/journal/journal-entry.ts";
+import type { Block } from "./blocks.ts";
 
 /** The latest entry of each run that an attempt has reached; never empty. */
 export type Attempt = readonly JournalEntry[];

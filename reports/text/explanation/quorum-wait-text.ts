@@ -1,8 +1,8 @@
 // Describes what the slowest requests of a cluster waited for. Some replica completes every quorum,
 // so a node is named only if it accounts for far more than an even share of the time.
 
-import { formatCountWithNoun, formatNames, formatNanoseconds } from "../../../format.ts";
-import { ALL_NODES, COORDINATOR_STEP, type QuorumWait } from "../../../model/explanation.ts";
+import { formatCountWithNoun, formatNames, formatNanoseconds } from "../../format.ts";
+import { ALL_NODES, COORDINATOR_STEP, type QuorumWait } from "../../model/explanation.ts";
 
 const OPENING = "In the slowest 1 % of requests";
 /** The share of the time from which a node is named. An even share is at most a half. */

@@ -1,7 +1,7 @@
 // Describes in sentences why the slowest operations of a run were slow.
 
-import { formatDuration, formatNames, formatNanoseconds } from "../../../format.ts";
-import { CAUSES, type Cause, type Tail } from "../../../model/explanation.ts";
+import { formatDuration, formatNames, formatNanoseconds } from "../../format.ts";
+import { CAUSES, type Cause, type Tail } from "../../model/explanation.ts";
 
 export const CAUSE_NAMES: Record<Cause, string> = {
   core: "waiting for a core",
