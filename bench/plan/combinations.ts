@@ -6,6 +6,7 @@
 //  2. Convert each combination to a run, filling in all derived settings.
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
+import { parseEngineSetting } from "../../engines/quantity.ts";
 import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
@@ -24,7 +25,6 @@ import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
-import { parseEngineSetting } from "../system/quantity.ts";
 import { omitDefaultAccess } from "./access.ts";
 import type {
   Conditions,

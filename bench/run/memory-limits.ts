@@ -1,11 +1,11 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
+import { formatMegabytes } from "../../engines/quantity.ts";
 import { formatBytes } from "../../reports/format.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { readJobMemory } from "../system/process/job-memory.ts";
-import { formatMegabytes } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 

@@ -1,10 +1,10 @@
 // The settings of a workload that change how its operations reach a store (workloads/access.ts).
 
 import { z } from "zod";
+import { parseQuantity } from "../../engines/quantity.ts";
 import { SCAN_MODE_PARTS } from "../../workloads/access.ts";
 import { KEY_SHAPES } from "../../workloads/keys.ts";
 import { quoteInput } from "../../workloads/nearest.ts";
-import { parseQuantity } from "../system/quantity.ts";
 import { choice, count, oneOrMore } from "./kinds.ts";
 import { setting } from "./setting.ts";
 

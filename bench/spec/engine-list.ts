@@ -7,6 +7,12 @@ import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { parseDriverId, removeDriverVersion } from "../../engines/drivers/catalog.ts";
 import {
+  BYTE_UNITS,
+  explainSeparators,
+  isAmbiguous,
+  parseEngineSetting,
+} from "../../engines/quantity.ts";
+import {
   findDriverGroup,
   isBuiltInEngine,
   isCatalogDriver,
@@ -16,12 +22,6 @@ import {
 } from "../../engines/registry.ts";
 import { isPath } from "../../engines/user-module.ts";
 import type { Store } from "../../reports/model/row/store.ts";
-import {
-  BYTE_UNITS,
-  explainSeparators,
-  isAmbiguous,
-  parseEngineSetting,
-} from "../system/quantity.ts";
 import type { WarningSink } from "../system/usage.ts";
 import { parseExactChoice, parseList, UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";

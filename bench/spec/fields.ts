@@ -3,9 +3,9 @@
 // and the argument of the library function. Values are kept as the text that would follow the flag,
 // so that all four are validated the same way.
 
+import { isNumberWithComma } from "../../engines/quantity.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { isNumberWithComma } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import { explainIssues } from "./explain.ts";
 import { normaliseFlag } from "./names.ts";

@@ -3,8 +3,6 @@
 
 import { z } from "zod";
 import { parseBoolean } from "../../engines/options.ts";
-import { joinClauses } from "../../workloads/errors.ts";
-import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
@@ -18,7 +16,9 @@ import {
   removeRateSuffix,
   TIME_UNITS,
   type Units,
-} from "../system/quantity.ts";
+} from "../../engines/quantity.ts";
+import { joinClauses } from "../../workloads/errors.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 
 /** A user-chosen name, such as that of a node, a data centre or a part. */
 export const name = z

@@ -2,7 +2,6 @@
 // times as 30, 30s, 2m30s; lists of indices as 0,3-7,12, or "none"; nodes by data centre as
 // eu:3,us:2.
 
-import { quoteInput } from "../../workloads/nearest.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
@@ -17,7 +16,8 @@ import {
   removeRateSuffix,
   TIME_UNITS,
   type Units,
-} from "../system/quantity.ts";
+} from "../../engines/quantity.ts";
+import { quoteInput } from "../../workloads/nearest.ts";
 import { parseList, UsageError, type WarningSink } from "../system/usage.ts";
 
 interface Range {

@@ -7,8 +7,8 @@
 import { z } from "zod";
 import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
+import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../../engines/quantity.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
-import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../system/quantity.ts";
 import { ACCESS_SETTINGS } from "./access.ts";
 import { detection, placement, staleness } from "./computed.ts";
 import { rival, store } from "./external-stores.ts";

@@ -19,7 +19,7 @@ import {
   visit,
 } from "yaml";
 import { findYamlAliasExcess, findYamlTextExcess } from "../../cluster/server/yaml-limits.ts";
-import { BYTE_UNITS, explainSeparators, isAmbiguous, TIME_UNITS } from "../system/quantity.ts";
+import { BYTE_UNITS, explainSeparators, isAmbiguous, TIME_UNITS } from "../../engines/quantity.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 
 /** The parsed file, with the positions of its values. */

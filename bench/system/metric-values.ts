@@ -1,6 +1,5 @@
 // Parses the value of a metric as users write it in claims, gates and `--need`.
 
-import type { MetricUnit } from "../../reports/analysis/metrics/metrics.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
@@ -10,7 +9,8 @@ import {
   parseTime,
   removeRateSuffix,
   type Units,
-} from "./quantity.ts";
+} from "../../engines/quantity.ts";
+import type { MetricUnit } from "../../reports/analysis/metrics/metrics.ts";
 
 const UNITS: Readonly<Record<MetricUnit, Units>> = {
   "ops/s": COUNT_UNITS,

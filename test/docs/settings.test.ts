@@ -10,10 +10,10 @@ import {
   formatSettingRange,
   formatSettingValue,
 } from "../../bench/cli/commands/settings/text.ts";
-import { parseEngineSetting } from "../../bench/system/quantity.ts";
 import { getDeclaredProfiles, getDeclaredSettings } from "../../engines/declarations.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { getSettingDefault } from "../../engines/options.ts";
+import { parseEngineSetting } from "../../engines/quantity.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";

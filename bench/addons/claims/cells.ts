@@ -1,10 +1,10 @@
 // Groups the rows of a result into cells: sets of runs with identical settings. The selectors of a
 // claim, such as `lsm` or `r=1`, pick a subset of the cells.
 
+import { parsePerSecond, parseSize, parseTime } from "../../../engines/quantity.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
 import { describeUnknownName } from "../../../workloads/nearest.ts";
-import { parsePerSecond, parseSize, parseTime } from "../../system/quantity.ts";
 
 type Value = string | number;
 

@@ -2,7 +2,7 @@
 // results may still use them.
 
 import type { Command } from "commander";
-import { COUNT_UNITS, parseQuantity, parseTime } from "../../system/quantity.ts";
+import { COUNT_UNITS, parseQuantity, parseTime } from "../../../engines/quantity.ts";
 
 const RENAMED: ReadonlyMap<string, string> = new Map([
   ["--max-time", "--time"],

@@ -2,12 +2,12 @@
 // answer includes the throughput curve over memory limits, and how resource use grows with the
 // data. An engine's `starts` are its completed trials, and a question's `bounds` its memory limits.
 
+import { formatMegabytes } from "../../../engines/quantity.ts";
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
 import { describeNotMeasured } from "../../../reports/text/choice/sentences.ts";
 import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
 import { buildChoice, toCurvePoints } from "./choice/choice.ts";

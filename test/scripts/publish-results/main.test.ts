@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readExperiment } from "../../../bench/spec/experiment-input.ts";
-import { parseEngineSetting } from "../../../bench/system/quantity.ts";
+import { parseEngineSetting } from "../../../engines/quantity.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import {
   EXPERIMENTS,

@@ -3,6 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { parseCountText, parsePerSecond } from "../../../../engines/quantity.ts";
 import { joinClauses, WorkloadError } from "../../../../workloads/errors.ts";
 import { mergeProperties } from "../../../../workloads/properties.ts";
 import {
@@ -13,7 +14,6 @@ import { findPreset, PRESETS, toPresetOverrides } from "../../../../workloads/yc
 import { PROPERTY_TABLE, type PropertyName } from "../../../../workloads/ycsb/property-table.ts";
 import { isWorkloadProperty } from "../../../spec/workload-source.ts";
 import { readInput } from "../../../system/input/input-file.ts";
-import { parseCountText, parsePerSecond } from "../../../system/quantity.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
 

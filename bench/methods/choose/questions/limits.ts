@@ -1,13 +1,13 @@
 // Handles data sets that do not fit on the disk: `choose` either scales the data and the memory
 // limit down by the same ratio, or fails before anything is loaded.
 
+import { formatMegabytes } from "../../../../engines/quantity.ts";
 import { formatBytes } from "../../../../reports/format.ts";
 import type { Scale } from "../../../../reports/model/choice.ts";
 import { computeDiskCapacityBytes, DISK_SPACE_FACTOR } from "../../../run/stores/capacity.ts";
 import { checkFreeSpace } from "../../../run/stores/disk-space.ts";
 import { readJobMemory } from "../../../system/process/job-memory.ts";
 import { hasControlGroups } from "../../../system/process/memory-group.ts";
-import { formatMegabytes } from "../../../system/quantity.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { Requirement } from "../choice/requirements.ts";
 import type { ComparedWorkload } from "./experiment.ts";

@@ -1,8 +1,8 @@
 // Parses `choose --deadline`, and divides a comparison's time between loading and trials.
 
+import { parseTime } from "../../../../engines/quantity.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import type { Deadline } from "../../../run/time/deadline.ts";
-import { parseTime } from "../../../system/quantity.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 /** The bounds of the fraction of a comparison's time that loading must leave for trials. */

@@ -14,6 +14,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { EngineOptions, EngineProfile } from "../../../../engines/engine.ts";
+import { formatEngineSetting } from "../../../../engines/quantity.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics/metrics.ts";
 import {
   compare,
@@ -28,7 +29,6 @@ import {
 import { describePendingCompaction, formatBytes } from "../../../../reports/format.ts";
 import type { Choice, ChoiceRow, TrialsNeeded } from "../../../../reports/model/choice.ts";
 import { describeUnreclaimed } from "../../../../reports/text/unreclaimed-text.ts";
-import { formatEngineSetting } from "../../../system/quantity.ts";
 import { buildChoice, collectRateSamples } from "../choice/choice.ts";
 import { type Lead, toLead, toTrialsNeeded } from "../choice/ordering.ts";
 import { isTailMetric, type Requirement } from "../choice/requirements.ts";

@@ -1,5 +1,6 @@
 // Parses the metrics that a user asks a gate to check, with their limits.
 
+import { COUNT_UNITS, explainSeparators } from "../../../../engines/quantity.ts";
 import {
   findAnyMetric,
   isExternalCost,
@@ -8,7 +9,6 @@ import { findMetric, type Metric } from "../../../../reports/analysis/metrics/me
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import { parseMetricValue } from "../../../system/metric-values.ts";
-import { COUNT_UNITS, explainSeparators } from "../../../system/quantity.ts";
 import { isSpeedMetric } from "../run-set.ts";
 
 export interface MetricRequest {

@@ -1,6 +1,5 @@
 // Parses human-readable quantities: 1_000_000, 1e6, 1M; 32MiB, 1.6 GB; 200ms, 2m30s; 10k/s.
-
-import { quoteInput } from "../../workloads/nearest.ts";
+// Every flag and settings file uses it. It is here because both bench/ and cluster/ may import it.
 
 const QUANTITY = /^([+-]?)(\d+(?:_\d+)*(?:\.\d+)?|\.\d+)(e[+-]?\d+)?\s*([a-zµ]*)$/i;
 
@@ -186,7 +185,7 @@ export function explainSeparators(
     const withPoint = text.trim().replace(",", ".");
     if (withPoint === text.trim() || Number.isNaN(parseQuantity(withPoint, units)))
       return undefined;
-    return `${quoteInput(text)} has a decimal comma; write ${withPoint}`;
+    return `${JSON.stringify(text)} has a decimal comma; write ${withPoint}`;
   }
   const asThousands = `${first}${digits}${more.replaceAll(separator, "")}${unit}`;
   if (Number.isNaN(parseQuantity(asThousands, units))) return undefined;
@@ -194,9 +193,9 @@ export function explainSeparators(
   const isDecimal = more === "" && (separator === "." || separator === ",");
   const decimal = units === BYTE_UNITS ? parseSize(asDecimal) : parseQuantity(asDecimal, units);
   if (isDecimal && (!integersOnly || Number.isInteger(decimal))) {
-    return `${quoteInput(text)} could mean ${asDecimal} or ${asThousands}; write one of these`;
+    return `${JSON.stringify(text)} could mean ${asDecimal} or ${asThousands}; write one of these`;
   }
-  return `${quoteInput(text)} has a thousands separator; write ${asThousands}`;
+  return `${JSON.stringify(text)} has a thousands separator; write ${asThousands}`;
 }
 
 /**
