@@ -10,10 +10,12 @@ import { checkExports } from "./tidy/export-rules.ts";
 import { checkHost, HOST_EXEMPTIONS } from "./tidy/host-rules.ts";
 import {
   checkDirections,
+  checkFileCycles,
   checkFolderCycles,
   checkOptional,
   checkUnreachable,
   checkUnusedPackages,
+  keepEagerImports,
   type Manifest,
 } from "./tidy/import-rules.ts";
 import { checkBans } from "./tidy/name-rules.ts";
@@ -77,6 +79,10 @@ describe("the checkout is tidy", () => {
     expectNone(checkDirections(parsedFiles));
   });
 
+  test("no import cycles between files", () => {
+    expectNone(checkFileCycles(parsedFiles));
+  });
+
   test("no import cycles between the folders of bench/ and reports/", () => {
     expectNone(checkFolderCycles(parsedFiles));
   });
@@ -91,10 +97,7 @@ describe("the checkout is tidy", () => {
 
   test("a trial starts without schemas, which are slow to load", () => {
     const worker = "bench/run/worker/trial-tasks.ts";
-    const atStart = parsedFiles.map((file) => {
-      const imports = file.imports.filter(({ kind }) => kind === "static" || kind === "export");
-      return { ...file, imports };
-    });
+    const atStart = keepEagerImports(parsedFiles);
     const schemas = atStart
       .filter(({ imports }) => imports.some((each) => each.specifier === "zod" && !each.typeOnly))
       .map(({ path }) => path);

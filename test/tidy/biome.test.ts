@@ -40,15 +40,9 @@ const CASES: readonly (readonly [rule: string | undefined, text: string, file?: 
   [undefined, "export const [a, b] = [...new Set([1, 2])];"],
   [undefined, "export function swap(a: number, b: number) { [a, b] = [b, a]; return a - b; }"],
 
-  ["noImportCycles", 'import "./b.ts";', "cycle/a.ts"],
-  ["noImportCycles", 'import type { C } from "./c.ts"; export type B = C;', "cycle/b.ts"],
-  ["noImportCycles", 'export { d } from "./d.ts";', "cycle/c.ts"],
-  ["noImportCycles", 'export const d = () => import("./a.ts");', "cycle/d.ts"],
   ["noSelfImport", 'import "./self.ts";', "cycle/self.ts"],
   ["plugin", 'export type A = import("./a.ts").A;'],
   ["plugin", 'export type A = typeof import("left-pad");'],
-  [undefined, 'import "./worker.ts";', "threads/main.ts"],
-  [undefined, 'new URL("./main.ts", import.meta.url);', "threads/worker.ts"],
 
   ["noUndeclaredDependencies", 'import "left-pad";', "test/undeclared.ts"],
   ["noUndeclaredDependencies", 'await import("left-pad");'],

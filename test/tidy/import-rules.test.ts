@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import {
   checkAddonImports,
   checkDirections,
+  checkFileCycles,
   checkFolderCycles,
   checkOptional,
   checkUnreachable,
@@ -54,6 +55,29 @@ test("checkUnreachable follows transitive imports, but not type-only imports", (
     "bench/b.ts:2",
   ]);
   expect(checkUnreachable(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
+});
+
+test("checkFileCycles counts every kind of import, but not the URL of a worker", () => {
+  const files = {
+    "engines/a.ts": 'import "./b.ts";\n',
+    "engines/b.ts": 'import type { C } from "./c.ts";\n',
+    "engines/c.ts": 'export { d } from "./d.ts";\n',
+    "engines/d.ts": 'export const d = () => import("./a.ts");\n',
+  };
+  expect(listProblemLocations(checkFileCycles(parseTestFiles(files)))).toEqual(["engines/d.ts:1"]);
+  const acyclic = { ...files, "engines/d.ts": 'new URL("./a.ts", import.meta.url);\n' };
+  expect(checkFileCycles(parseTestFiles(acyclic))).toEqual([]);
+});
+
+test("checkFileCycles allows a cycle through the list of add-ons only if it is lazy", () => {
+  const files = {
+    "bench/run/a.ts": 'import "../addons.ts";\n',
+    "bench/addons.ts": 'import "./addons/b/addon.ts";\n',
+    "bench/addons/b/addon.ts": 'export const load = () => import("../../run/a.ts");\n',
+  };
+  expect(checkFileCycles(parseTestFiles(files))).toEqual([]);
+  const eager = { ...files, "bench/addons/b/addon.ts": 'import "../../run/a.ts";\n' };
+  expect(checkFileCycles(parseTestFiles(eager))).toHaveLength(1);
 });
 
 test("checkFolderCycles finds a cycle between folders of bench/ whose files form no cycle", () => {

@@ -74,13 +74,51 @@ export function checkAddonImports(files: readonly SourceFileInfo[]): Problem[] {
 }
 
 /**
+ * The lists through which the core reaches what plugs into it, and the types of their entries. An
+ * entry loads its code on request, and that code imports the core, so the lists close cycles.
+ */
+const PLUG_IN_LISTS = /^bench\/(?:addon[\w-]*|targets?)\.ts$/;
+
+/** Returns the files without those lists, so that no chain of imports leads through one. */
+function omitPlugIns(files: readonly SourceFileInfo[]): SourceFileInfo[] {
+  return files.filter(({ path }) => !PLUG_IN_LISTS.test(path));
+}
+
+/** Returns the files with only the imports that are evaluated before them. */
+export function keepEagerImports(files: readonly SourceFileInfo[]): SourceFileInfo[] {
+  return files.map((file) => {
+    const imports = file.imports.filter(({ kind, typeOnly }) => {
+      return !typeOnly && (kind === "static" || kind === "export");
+    });
+    return { ...file, imports };
+  });
+}
+
+/**
+ * Finds import cycles between files. Type-only and dynamic imports count, except in a cycle through
+ * a list of plug-ins. Biome's rule cannot make that exception.
+ */
+export function checkFileCycles(files: readonly SourceFileInfo[]): Problem[] {
+  const problems = findCycles(omitPlugIns(files), (path) => path);
+  return problems.length > 0 ? problems : findCycles(keepEagerImports(files), (path) => path);
+}
+
+/**
  * Finds import cycles between the direct children (folders or files) of bench/, bench/methods/ and
- * reports/, and reports each once. Biome finds only cycles between files. Type-only imports count,
- * but the URLs of workers and child processes (`new URL`) do not. Add-ons have their own rule.
+ * reports/. Type-only imports count. Add-ons have their own rule.
  */
 export function checkFolderCycles(files: readonly SourceFileInfo[]): Problem[] {
-  const sources = files.filter(({ path }) => /^(?:bench|reports)\/(?!addon)/.test(path));
-  const toNode = (path: string) => /^(?:bench\/(?:methods\/)?|reports\/)[^/]+/.exec(path)![0];
+  const sources = omitPlugIns(files).filter(({ path }) => {
+    return /^(?:bench|reports)\/(?!addons)/.test(path);
+  });
+  return findCycles(sources, (path) => /^(?:bench\/(?:methods\/)?|reports\/)[^/]+/.exec(path)![0]);
+}
+
+/** Reports each cycle once. The URLs of workers and child processes (`new URL`) do not count. */
+function findCycles(
+  sources: readonly SourceFileInfo[],
+  toNode: (path: string) => string,
+): Problem[] {
   const knownPaths = new Set(sources.map(({ path }) => path));
   const edges = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
   for (const { path, imports } of sources) {
