@@ -2,6 +2,7 @@
 
 import type { EngineOptions } from "./engine.ts";
 import { EngineError } from "./errors.ts";
+import { parseEngineSetting } from "./quantity.ts";
 import type { ChoiceSetting, IntegerSetting, SettingSpec, SettingSpecs } from "./setting-specs.ts";
 import { nodeFileSystem, systemClock } from "./storage/machine.ts";
 
@@ -114,7 +115,7 @@ function readBoolean(engine: string, name: string, value: unknown): boolean {
 }
 
 function readInteger(engine: string, name: string, value: unknown, spec: IntegerSetting): number {
-  const number = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
+  const number = typeof value === "string" ? parseEngineSetting(name, value) : value;
   if (Number.isInteger(number)) {
     const integer = number as number;
     if (integer >= spec.min && integer <= spec.max) return integer;

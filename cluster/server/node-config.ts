@@ -14,6 +14,16 @@ import { NODE_DEFAULTS } from "../node-defaults.ts";
 import { LONGEST_WRITE_MS } from "../replication/write-request.ts";
 import { WAN_MS_MAX } from "../transport/wan.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
+import {
+  bandwidth,
+  count,
+  onOrOff,
+  positiveSize,
+  rate,
+  ratio,
+  size,
+  timeIn,
+} from "./setting-values.ts";
 import { findYamlAliasExcess, findYamlTextExcess } from "./yaml-limits.ts";
 
 const ENV_PREFIX = "RINGBENCH_NODE_";
@@ -26,11 +36,9 @@ const address = z.string().regex(ADDRESS, "must be HOST:PORT");
 const listenAddress = z
   .string()
   .regex(ADDRESS, "must be HOST:PORT; use 0.0.0.0 for all addresses of this machine");
-const count = z.int().min(0);
-/** YAML 1.2 reads `on` and `off` as strings. They are accepted here, as in experiments. */
-const onOrOff = z
-  .union([z.boolean(), z.enum(["on", "off"])], "must be true or false")
-  .transform((value) => value === true || value === "on");
+const graceRange = z
+  .number()
+  .min((2 * LONGEST_WRITE_MS) / 1000, "must be at least 20, twice the longest write");
 const onByDefault = onOrOff.prefault(true);
 
 const placementFields = {
@@ -43,10 +51,8 @@ const placementFields = {
       "The rack of the node. Nodes in one rack may fail together, so replicas are spread " +
         "over racks. Default: the node's id.",
     ),
-  capacity: z
-    .number()
-    .positive()
-    .default(1)
+  capacity: ratio
+    .prefault(1)
     .describe("The node's share of the data, relative to the capacities of other nodes."),
 };
 
@@ -85,8 +91,8 @@ const keyspace = z
      * How many request ids of overwritten writes are kept per replica and key, to detect retries.
      */
     requestMemory: count.exactOptional(),
-    keyBytesMax: count.exactOptional(),
-    valueBytesMax: count.exactOptional(),
+    keyBytesMax: size.exactOptional(),
+    valueBytesMax: size.exactOptional(),
   })
   .describe("The settings of a keyspace, which must be the same on all nodes.");
 
@@ -124,13 +130,13 @@ export const nodeConfigSchema = z
       .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
       .default({})
       .describe("Engine-specific settings for the stores of keyspaces, such as {tiered: true}."),
-    cacheBytes: count
-      .default(NODE_DEFAULTS.cacheBytes)
+    cacheBytes: size
+      .prefault(NODE_DEFAULTS.cacheBytes)
       .describe(
         "The memory for each store's caches and recently written data, in bytes. A node with " +
           "one keyspace has four stores: its data, its key index, the hints and the ring.",
       ),
-    nodeCacheBytes: count
+    nodeCacheBytes: size
       .exactOptional()
       .describe(
         "The memory for the caches and recently written data of all stores together, in bytes. " +
@@ -191,18 +197,18 @@ export const nodeConfigSchema = z
           "setting, clients have full access.",
       ),
     requestsMax: count
-      .default(4096)
+      .prefault(4096)
       .describe(
         "The maximum number of open client requests. Further requests " + "wait or are rejected.",
       ),
-    requestBytesMax: count
-      .default(256 * 1024 * 1024)
+    requestBytesMax: size
+      .prefault(256 * 1024 * 1024)
       .describe(
         "The maximum total size of open writes and of the results of reads. " +
           "Half of it is reserved for other nodes.",
       ),
     connectionsMax: count
-      .default(1024)
+      .prefault(1024)
       .describe(
         "The maximum number of connections. An eighth of them is reserved for other nodes.",
       ),
@@ -213,17 +219,14 @@ export const nodeConfigSchema = z
         "How requests are sent to replicas. unary makes one gRPC call per request, as a slow " +
           "baseline for benchmarks.",
       ),
-    wanMs: z
-      .number()
-      .min(0)
-      .max(WAN_MS_MAX)
-      .default(0)
+    wanMs: timeIn("ms", z.number().min(0).max(WAN_MS_MAX))
+      .prefault(0)
       .describe(
         "An artificial one-way delay between data centres in milliseconds, the same on all " +
           "nodes. Intended for benchmarks on one machine.",
       ),
-    upkeepBytesPerSecond: count
-      .default(NODE_DEFAULTS.upkeepBytesPerSecond)
+    upkeepBytesPerSecond: bandwidth
+      .prefault(NODE_DEFAULTS.upkeepBytesPerSecond)
       .describe(
         "The bandwidth limit for background maintenance: hints, repair and transfers. Below " +
           "it, repair and transfers slow down by themselves when requests have to wait.",
@@ -232,15 +235,11 @@ export const nodeConfigSchema = z
       "Whether this node starts to compare replicas by itself. Without that, a stale replica " +
         "may stay stale until it is read, or until `cluster repair`.",
     ),
-    antiEntropySeconds: z
-      .number()
-      .positive()
-      .default(NODE_DEFAULTS.antiEntropyIntervalMs / 1000)
+    antiEntropySeconds: timeIn("s")
+      .prefault(NODE_DEFAULTS.antiEntropyIntervalMs / 1000)
       .describe("The time between two comparisons of a partition with the same replica."),
-    tombstoneGraceSeconds: z
-      .number()
-      .min((2 * LONGEST_WRITE_MS) / 1000, "must be at least 20, twice the longest write")
-      .default(NODE_DEFAULTS.tombstoneGraceMs / 1000)
+    tombstoneGraceSeconds: timeIn("s", graceRange)
+      .prefault(NODE_DEFAULTS.tombstoneGraceMs / 1000)
       .describe(
         "How long the tombstone of a deleted key stays after all nodes have it, the same on all " +
           "nodes. No message may take longer, and a write's timeout may be at most half of it.",
@@ -249,10 +248,8 @@ export const nodeConfigSchema = z
       "Whether this node stores hints for replicas that miss a write. Without them, sloppy " +
         "quorums act as strict ones, and level ANY as ONE.",
     ),
-    hintWindowSeconds: z
-      .number()
-      .positive()
-      .default(NODE_DEFAULTS.hintWindowMs / 1000)
+    hintWindowSeconds: timeIn("s")
+      .prefault(NODE_DEFAULTS.hintWindowMs / 1000)
       .describe(
         "How long hints are stored for a node that is down. After that, anti-entropy repairs it.",
       ),
@@ -268,17 +265,17 @@ export const nodeConfigSchema = z
         min: count,
         max: count,
         /** The target request rate for a node of capacity 1. */
-        requestsPerSecond: z.number().positive().exactOptional(),
+        requestsPerSecond: rate.exactOptional(),
         /** The target data size for a node of capacity 1. */
-        storedBytes: z.number().positive().exactOptional(),
+        storedBytes: positiveSize.exactOptional(),
         /** The time between two evaluations of the load. */
-        intervalMs: z.number().positive().exactOptional(),
+        intervalMs: timeIn("ms").exactOptional(),
         /** The window over which requests are counted. */
-        smoothingMs: z.number().positive().exactOptional(),
+        smoothingMs: timeIn("ms").exactOptional(),
         /** A node is removed after it has been unneeded for this long. */
-        coolDownMs: z.number().positive().exactOptional(),
+        coolDownMs: timeIn("ms").exactOptional(),
         /** Reports scaling decisions without carrying them out. */
-        isDryRun: z.boolean().exactOptional(),
+        isDryRun: onOrOff.exactOptional(),
       })
       .exactOptional()
       .describe(
@@ -381,18 +378,6 @@ export function getAdvertisedAddress(
   return listed?.address ?? listen.replace(/:\d+$/, `:${port}`);
 }
 
-/** Whether the setting accepts this string as it is. A name, for example, may consist of digits. */
-function acceptsString(setting: string, text: string): boolean {
-  const fields: Readonly<Record<string, z.ZodType | undefined>> = nodeConfigSchema.shape;
-  return fields[setting]?.safeParse(text).success === true;
-}
-
-function parseScalar(text: string): string | number | boolean {
-  if (text === "true" || text === "false") return text === "true";
-  // As in the file, 64.000 is not a number.
-  return /^\d+(\.(?!000$)\d+)?$/.test(text) ? Number(text) : text;
-}
-
 /**
  * Whether Kubernetes set this variable to describe a Service. It does so in every pod, for each
  * Service of the namespace, so those named `ringbench-node` or `ringbench-node-*` share our prefix
@@ -409,7 +394,7 @@ function isServiceLink(variable: string, text: string): boolean {
 }
 
 /**
- * Returns the settings in environment variables. Numbers, `true` and `false` are converted.
+ * Returns the settings in environment variables.
  * Throws the error that `createError` returns for a variable that names no setting.
  */
 function readOverrides(
@@ -429,7 +414,7 @@ function readOverrides(
       const advice = `set ${variable}_CA, ${variable}_CERT and ${variable}_KEY`;
       throw createError(`the environment variable ${variable} cannot hold three files: ${advice}`);
     } else if (Object.hasOwn(nodeConfigSchema.shape, setting)) {
-      overrides[setting] = acceptsString(setting, text) ? text : parseScalar(text);
+      overrides[setting] = text;
     } else {
       const advice = "correct or unset it; `ringbench node --schema` lists the settings";
       throw createError(`the environment variable ${variable} names no setting: ${advice}`);

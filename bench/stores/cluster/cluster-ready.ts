@@ -3,6 +3,7 @@
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { ActivityReport } from "../../../cluster/activity.ts";
 import type { ClusterError } from "../../../cluster/errors.ts";
+import { nodeConfigSchema } from "../../../cluster/server/node-config.ts";
 import { loadSecurity } from "../../../cluster/server/security.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
@@ -108,5 +109,5 @@ function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> 
 
 /** Returns the delay between the data centres of the cluster in a folder, in ms. */
 export function readWanMs(dir: string): number {
-  return readSharedSettings(dir).wanMs ?? 0;
+  return nodeConfigSchema.shape.wanMs.catch(0).parse(readSharedSettings(dir).wanMs);
 }

@@ -197,7 +197,7 @@ interface NodeSettings extends Pick<NodeConfig, "tls" | "tokens"> {
   readonly keyspaces?: readonly KeyspaceSettings[];
   readonly http?: string;
   readonly readiness?: string;
-  readonly wanMs?: number;
+  readonly wanMs?: unknown;
 }
 
 /** Returns undefined if the file is missing or corrupt. */

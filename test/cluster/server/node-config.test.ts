@@ -54,6 +54,42 @@ describe("the settings of a node", () => {
     expect(config).toMatchObject({ listen: "127.0.0.1:9", cacheBytes: 7, scratch: true });
   });
 
+  test("take numbers and switches in quotes, with the units of flags", () => {
+    const text = `${VALID_CONFIG.replace("dc1: 1", 'dc1: "1"')}
+cacheBytes: "16777216"
+nodeCacheBytes: 64MiB
+requestsMax: 2k
+capacity: "1.5"
+wanMs: "20"
+hintWindowSeconds: 2h
+upkeepBytesPerSecond: 8MiB/s
+hints: "false"
+autoscale: { min: "1", max: "3", requestsPerSecond: 600/min, coolDownMs: 1min, isDryRun: on }`;
+    expect(parseNodeConfig(text, { RINGBENCH_NODE_REQUEST_BYTES_MAX: "1GiB" })).toMatchObject({
+      keyspaces: [{ replicas: { dc1: 1 } }],
+      cacheBytes: 2 ** 24,
+      nodeCacheBytes: 2 ** 26,
+      requestsMax: 2000,
+      requestBytesMax: 2 ** 30,
+      capacity: 1.5,
+      wanMs: 20,
+      hintWindowSeconds: 7200,
+      upkeepBytesPerSecond: 2 ** 23,
+      hints: false,
+      autoscale: { min: 1, max: 3, requestsPerSecond: 10, coolDownMs: 60_000, isDryRun: true },
+    });
+  });
+
+  test.each([
+    ['cacheBytes: "64.000"', 'cacheBytes: "64.000" could mean 64 or 64000'],
+    ['hintWindowSeconds: "10.000"', 'hintWindowSeconds: "10.000" could mean 10 or 10000'],
+    ['requestsMax: ""', 'requestsMax: "" is not a number, such as 5000 or 5k'],
+    ["wanMs: 5MiB", 'wanMs: "5MiB" is not a time'],
+    ['connectionsMax: "-1"', "connectionsMax: Too small"],
+  ])("refuse %s", (line, message) => {
+    expect(getParseError(VALID_CONFIG + line)).toContain(message);
+  });
+
   test.each([undefined, true])("are passed to the engines: scratch %s", async (scratch) => {
     const open = vi.spyOn(await loadEngine("memory"), "open");
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-config-"));

@@ -8,6 +8,7 @@
 
 import { Command } from "commander";
 import type { AddedNode } from "../../../../reports/model/commands/cluster.ts";
+import { parseNumber } from "../../../spec/numbers.ts";
 import { findNodePid, readNodeList } from "../../../stores/cluster/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -40,10 +41,7 @@ export function createClusterAddCommand(context: CliContext): Command {
 
 async function addNode(context: CliContext, flags: AddFlags): Promise<void> {
   const { dir, rack } = flags;
-  const capacity = Number(flags.capacity);
-  if (!(capacity > 0 && capacity < Number.POSITIVE_INFINITY)) {
-    throw new UsageError(`--capacity must be a positive number, got ${flags.capacity}`);
-  }
+  const capacity = parseNumber("--capacity", flags.capacity, { min: Number.MIN_VALUE });
   const target = new AdminTarget(context, { dir });
   const stopped = target.describeStopped();
   if (stopped !== undefined) throw new UsageError(`cannot add a node, because ${stopped}`);

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { createChangeError } from "../../../../cluster/ownership/change-plan.ts";
 import type { ChangeProto } from "../../../../cluster/transport/grpc/admin-service.ts";
 import type { RingChange } from "../../../../reports/model/commands/cluster.ts";
+import { parseNumber } from "../../../spec/numbers.ts";
 import {
   findNodePid,
   getNewNodeName,
@@ -281,6 +282,6 @@ class ChangeCommand {
 
   #describeNewMember(id: string) {
     const { dc = "", rack = "", capacity = "0" } = this.#flags;
-    return { id, dataCentre: dc, rack, capacity: Number(capacity) };
+    return { id, dataCentre: dc, rack, capacity: parseNumber("--capacity", capacity, { min: 0 }) };
   }
 }

@@ -3,6 +3,7 @@
 
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { listRingNodes, type Ownership } from "../../../../cluster/ownership/ownership.ts";
+import { nodeConfigSchema } from "../../../../cluster/server/node-config.ts";
 import { type LoopbackServer, serveOnLoopback } from "../../../../cluster/server/routes.ts";
 import { findClusterAccess } from "../../../live/cluster/key.ts";
 import { NodeProbe } from "../../../live/cluster/node-probe.ts";
@@ -32,7 +33,8 @@ export async function openClusterPage(
   dir: string,
 ): Promise<LoopbackServer | undefined> {
   const settings = readSharedSettings(dir);
-  const sampler = new FolderSampler(context, dir, settings.keyspaces ?? []);
+  const keyspaces = nodeConfigSchema.shape.keyspaces.catch([]).parse(settings.keyspaces);
+  const sampler = new FolderSampler(context, dir, keyspaces);
   // The nodes inherit this variable, which overrides their files.
   const { RINGBENCH_NODE_TOKENS: tokens } = process.env;
   const access = findClusterAccess({ ...settings, ...(tokens && { tokens }) });

@@ -11,6 +11,7 @@ import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
 import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
 import { WAN_MS_MAX } from "../../../../cluster/transport/wan.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
+import { parseBoolean } from "../../../../engines/options.ts";
 import { loadEngine, normaliseEngineName } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
@@ -254,7 +255,7 @@ async function createNewCluster(
 function warnOfUnsavedSwitches(context: CliContext, dir: string): void {
   const saved: Readonly<Record<string, unknown>> = { ...readSharedSettings(dir) };
   for (const name of Object.keys(readDisabledSwitches())) {
-    if (saved[name] === false || saved[name] === "off") continue;
+    if (parseBoolean(saved[name]) === false) continue;
     context.warn(
       `the environment switches ${name} off only for nodes that start from this shell: ` +
         `set \`${name}: false\` in the ${SETTINGS_NAME} of every node, or choose another folder`,

@@ -81,7 +81,7 @@ test("cluster add fails without a running cluster, or with an invalid capacity",
   expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);
   expect((await cli("get", "k", "--dir", dir)).err).toMatch(/no node in .* is running.*up --dir/);
   expect((await runClusterAdd("--capacity", "much")).err).toContain(
-    "--capacity must be a positive number, got much",
+    '--capacity "much" is not a number',
   );
 });
 
