@@ -3,9 +3,9 @@
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
-import { ServerPartitions } from "../addons/databases/servers/server-partitions.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import { HOST } from "./free-ports.ts";
+import { ServerPartitions } from "./server-partitions.ts";
 import { TcpProxy } from "./tcp-proxy.ts";
 
 export interface ServerLinkDeps {

@@ -11,7 +11,6 @@ import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { getDefaultCompressionRatio, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { isDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
-import { parseScheme } from "../addons/databases/scheme.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
 import {
   computeOfferedRate,
@@ -21,10 +20,11 @@ import {
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
+import { parseScheme } from "../spec/store-addresses.ts";
 import type { PartSettings } from "../spec/table.ts";
-import type { TargetKind } from "../spec/targets.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
+import type { TargetKind } from "../targets.ts";
 import { omitDefaultAccess } from "./access.ts";
 import type {
   Conditions,

@@ -23,7 +23,6 @@ import { loadCostProfile } from "../costs/profile.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
-import type { TargetKind } from "../spec/targets.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import {
   checkQuorums,
@@ -33,6 +32,7 @@ import {
 } from "../stores/cluster/measured-cluster.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
+import type { TargetKind } from "../targets.ts";
 import { findAccessProblem } from "./access.ts";
 import { checkAgeing } from "./ageing-runs.ts";
 import type { Combination, RunSettings } from "./combinations.ts";

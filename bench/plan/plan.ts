@@ -19,7 +19,7 @@ import {
   type PartLocator,
 } from "../spec/experiment-file.ts";
 import type { SettingProblem } from "../spec/explain.ts";
-import { isVirtual } from "../spec/targets.ts";
+import { isVirtual } from "../targets.ts";
 import { type Configuration, listConfigurations, type Rejection } from "./configurations.ts";
 import type { Factors } from "./factors.ts";
 import type { RateSearch } from "./find-rate.ts";

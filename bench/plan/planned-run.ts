@@ -11,9 +11,9 @@ import type { BenchmarkProgram } from "../addons/rivals/db-bench/program.ts";
 import type { LoadModel } from "../measure/loops/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { Computation } from "../spec/computed.ts";
-import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import type { ModelDraw } from "../system/input/trace-source.ts";
+import type { TargetKind } from "../targets.ts";
 
 /** Settings without a dedicated row field, keyed by their names in experiment files. */
 export type Conditions = Readonly<Record<string, string | number | boolean>>;

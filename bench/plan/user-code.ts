@@ -4,7 +4,7 @@
 import { listRocksdbFiles } from "../../engines/drivers/rocksdb-files.ts";
 import { listPolicyNames } from "../../engines/lsm/policies/load.ts";
 import { isBuiltInEngine } from "../../engines/registry.ts";
-import { MODULE_ADDRESS_PATTERN } from "../addons/databases/scheme.ts";
+import { MODULE_ADDRESS_PATTERN } from "../spec/store-addresses.ts";
 import { isWorkloadFile } from "../system/input/workload-file.ts";
 import type { PlannedRun } from "./planned-run.ts";
 

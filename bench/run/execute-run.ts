@@ -15,7 +15,6 @@ import { SILENT_PROGRESS } from "../measure/progress.ts";
 import { Watch } from "../measure/record/watch.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
-import type { TargetKind } from "../spec/targets.ts";
 import { DataDir } from "../system/data-dir.ts";
 import { loadTraceReaders } from "../system/input/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
@@ -25,6 +24,7 @@ import {
   type RunTarget,
   type RunTargetOptions,
 } from "../targets/run-target.ts";
+import type { TargetKind } from "../targets.ts";
 import { executeAgeingPhases } from "./ageing/phases.ts";
 import { createStoreState, Execution } from "./measurement/execution.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";

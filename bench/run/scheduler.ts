@@ -12,7 +12,7 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
-import { isVirtual } from "../spec/targets.ts";
+import { isVirtual } from "../targets.ts";
 import type { BenchContext } from "./context.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 import type { Journal, TrialKey } from "./journal/journal.ts";

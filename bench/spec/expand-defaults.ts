@@ -1,8 +1,8 @@
 // Fills in every default of an experiment. Results store this expanded form, because defaults
 // change between versions and the original file would then describe a different experiment.
 
+import type { TargetKind } from "../targets.ts";
 import { SETTINGS } from "./table.ts";
-import type { TargetKind } from "./targets.ts";
 import { hasEffect } from "./unused-settings.ts";
 
 type Raw = Readonly<Record<string, unknown>>;

@@ -4,6 +4,7 @@ import { z } from "zod";
 import type { GivenClaim } from "../addons/claims/evaluate-claims.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
+import type { TargetKind } from "../targets.ts";
 import { withAgeingDefaults } from "./ageing-entry.ts";
 import { resolveEngineGroups, unpinBesideVersions } from "./engine-groups.ts";
 import { expandDefaults } from "./expand-defaults.ts";
@@ -12,7 +13,6 @@ import { explainIssues, type SettingProblem } from "./explain.ts";
 import { fileSchema, SAVED_COMMANDS } from "./file.ts";
 import { normaliseExperiment } from "./names.ts";
 import { type PartSettings, partSchema } from "./table.ts";
-import type { TargetKind } from "./targets.ts";
 import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
 import {
   checkDistinctNames,

@@ -7,12 +7,12 @@ import { isNumberWithComma } from "../../engines/quantity.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
 import { UsageError } from "../system/usage.ts";
+import type { TargetKind } from "../targets.ts";
 import { explainIssues } from "./explain.ts";
 import { normaliseFlag } from "./names.ts";
 import { parseValues } from "./numbers.ts";
 import type { Setting } from "./setting.ts";
 import { COMMAND_SETTINGS, type CommandSettings, commandSettingsSchema } from "./table.ts";
-import type { TargetKind } from "./targets.ts";
 import { hasEffect } from "./unused-settings.ts";
 
 /** The specified fields, keyed by camel-case name. A boolean flag has the value `true`. */

@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 import { formatCount } from "../../reports/format.ts";
-import type { TargetKind } from "./targets.ts";
+import type { TargetKind } from "../targets.ts";
 
 interface SettingInfo {
   /** A description in full sentences. `--help` shows the first sentence. */

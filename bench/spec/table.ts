@@ -9,6 +9,7 @@ import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../../engines/quantity.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
+import { STORE_TARGETS, TARGETS } from "../targets.ts";
 import { ACCESS_SETTINGS } from "./access.ts";
 import { detection, placement, staleness } from "./computed.ts";
 import { rival, store } from "./external-stores.ts";
@@ -30,7 +31,6 @@ import {
   withShorthand,
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
-import { STORE_TARGETS, TARGETS } from "./targets.ts";
 import { findWarmupConflict } from "./warmup.ts";
 
 const NODES_MAX = 64;

@@ -1,8 +1,8 @@
 // Finds settings that have no effect because none of the targets supports them.
 
+import type { TargetKind } from "../targets.ts";
 import type { SettingProblem } from "./explain.ts";
 import { SETTINGS } from "./table.ts";
-import type { TargetKind } from "./targets.ts";
 
 /** @param part the settings of one sub-experiment, as written in an experiment file */
 export function findUnusedSettings(

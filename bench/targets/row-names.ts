@@ -6,12 +6,12 @@ import { formatExternalLevels } from "../../reports/stored/store-keys.ts";
 import { listLevels } from "../../reports/text/names/store-names.ts";
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import type { TargetKind } from "../spec/targets.ts";
 import {
   formatClusterLabel,
   type MeasuredCluster,
   toClusterSettings,
 } from "../stores/cluster/measured-cluster.ts";
+import type { TargetKind } from "../targets.ts";
 import { describeEngineForRows, type RunTarget, withSettings } from "./run-target.ts";
 
 const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {

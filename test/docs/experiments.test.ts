@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 import { SETTINGS } from "../../bench/spec/table.ts";
-import { STORE_TARGETS, type TargetKind } from "../../bench/spec/targets.ts";
+import { STORE_TARGETS, type TargetKind } from "../../bench/targets.ts";
 import { expectRecorded } from "../support/recorded.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/experiments.md", import.meta.url));

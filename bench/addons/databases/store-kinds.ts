@@ -1,10 +1,10 @@
 // Selects the adapter for an external store from the scheme of its address.
 
+import { MODULE_ADDRESS_PATTERN, parseScheme } from "../../spec/store-addresses.ts";
 import { StoreError } from "../../system/store-error.ts";
 import { PASSWORD_VARIABLE, readAddress, redactAddress } from "./address.ts";
 import { OTHER_ADDRESS_FORMATS } from "./address-rules.ts";
 import { loadCustomKind } from "./custom-kind.ts";
-import { MODULE_ADDRESS_PATTERN, parseScheme } from "./scheme.ts";
 import type { ServedKind } from "./served-store.ts";
 
 /** Each adapter and its driver are imported on first use. */

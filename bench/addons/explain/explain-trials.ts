@@ -22,7 +22,7 @@ import type { ExplainOptions, MeasuredTrial } from "../../run/context.ts";
 import { createExecutor } from "../../run/executor.ts";
 import { toFailure } from "../../run/failure.ts";
 import { emitPhases } from "../../run/phase-events.ts";
-import type { TargetKind } from "../../spec/targets.ts";
+import type { TargetKind } from "../../targets.ts";
 import type { RunFindings } from "./run-explainer.ts";
 
 export interface Explained {

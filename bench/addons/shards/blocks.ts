@@ -15,8 +15,8 @@
 // coordinator would balance the work better, but would be one more service to run.
 
 import type { ExperimentRun } from "../../plan/plan.ts";
-import { isVirtual } from "../../spec/targets.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isVirtual } from "../../targets.ts";
 
 /** The runs of a block in order of execution; never empty. */
 export type Block = readonly ExperimentRun[];

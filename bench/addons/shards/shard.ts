@@ -10,10 +10,10 @@ import type { ExperimentRun } from "../../plan/plan.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
 import { JOURNAL_NAME, Journal, type JournalPlan } from "../../run/journal/journal.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { isVirtual } from "../../spec/targets.ts";
 import { computeSha256 } from "../../system/package-info.ts";
 import { getSourceHash } from "../../system/source-hash.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isVirtual } from "../../targets.ts";
 import { formatShard, listBlocks, type Shard, selectBlocks } from "./blocks.ts";
 import { readShardJournal, type ShardedPlan } from "./shard-journal.ts";
 

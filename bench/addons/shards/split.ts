@@ -6,7 +6,7 @@ import { formatFactors } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
-import { isVirtual } from "../../spec/targets.ts";
+import { isVirtual } from "../../targets.ts";
 import { type Cell, groupIntoCells, resolveSettingName } from "../claims/cells.ts";
 import { listCases } from "../claims/checks.ts";
 import { parseClaim } from "../claims/claim.ts";

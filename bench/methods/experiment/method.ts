@@ -64,10 +64,10 @@ import {
   withFileContext,
 } from "../../spec/experiment-input.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import { isVirtual } from "../../spec/targets.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isVirtual } from "../../targets.ts";
 import { removeDeadRuns } from "./leftovers.ts";
 
 const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };

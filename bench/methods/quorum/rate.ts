@@ -6,7 +6,7 @@
 import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generator.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { TargetKind } from "../../spec/targets.ts";
+import type { TargetKind } from "../../targets.ts";
 
 export const DEFAULT_CLIENTS = 64;
 export const DEFAULT_OPERATIONS = 20_000;

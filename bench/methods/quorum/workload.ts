@@ -11,12 +11,12 @@ import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
 import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
 import { withModelDraw } from "../../plan/trace-timing.ts";
-import type { TargetKind } from "../../spec/targets.ts";
 import { mergeSizes, parseWorkloadFlag, type WorkloadSource } from "../../spec/workload-source.ts";
 import type { TraceCache } from "../../system/input/trace-source.ts";
 import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
+import type { TargetKind } from "../../targets.ts";
 import { computeRateDefaults } from "./rate.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 

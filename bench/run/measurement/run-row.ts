@@ -19,9 +19,9 @@ import type { MeasuredStore } from "../../measure/store.ts";
 import { isAgeingRun } from "../../plan/ageing-runs.ts";
 import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import type { PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
-import { isVirtual } from "../../spec/targets.ts";
 import { toRowFaults } from "../../targets/command-faults.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
+import { isVirtual } from "../../targets.ts";
 import { describeEngineCalls } from "./engine-calls.ts";
 import { hasOneClient, listFoundKeyNotes } from "./shapes.ts";
 

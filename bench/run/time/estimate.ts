@@ -15,7 +15,7 @@ import type { ExperimentRun } from "../../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
 import type { Computation } from "../../spec/computed.ts";
-import { isVirtual, type TargetKind } from "../../spec/targets.ts";
+import { isVirtual, type TargetKind } from "../../targets.ts";
 import type { ExecuteRun } from "../execute-run.ts";
 
 interface TargetSpeed {

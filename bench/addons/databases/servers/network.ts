@@ -14,8 +14,8 @@
 
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { ServerPartitions } from "../../../faults/server-partitions.ts";
 import { StoreError } from "../../../system/store-error.ts";
-import { ServerPartitions } from "./server-partitions.ts";
 
 /** A prefix in the address range that is reserved for network benchmarks (RFC 2544). */
 const NETWORK_PREFIX = "198.19";

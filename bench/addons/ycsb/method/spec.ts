@@ -6,8 +6,8 @@ import { WITHOUT_ACCESS_SETTINGS } from "../../../spec/access.ts";
 import { declareAddressFields } from "../../../spec/address-fields.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../../spec/cluster-fields.ts";
 import { type AcceptedSettings, type Field, SpecFields, WITH_CODE } from "../../../spec/fields.ts";
-import type { TargetKind } from "../../../spec/targets.ts";
 import { UsageError } from "../../../system/usage.ts";
+import type { TargetKind } from "../../../targets.ts";
 
 export type PhaseName = "load" | "run";
 
