@@ -1,7 +1,4 @@
 // How the core reaches a feature that an add-on provides.
-//
-// An add-on uses the core, so each use of the list closes a cycle of imports. It is harmless, since
-// the code of an add-on is imported only on demand, and biome.json therefore ignores the list.
 
 import { ADDONS } from "./addons.ts";
 import { UsageError } from "./system/usage.ts";
