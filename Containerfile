@@ -2,12 +2,10 @@
 
 # Debian 13, or an image that is built on it.
 ARG BASE=debian:trixie-slim
+# An image with npm and /usr/local/bin/node, 26.10 or later, which must also start in BASE.
+ARG NODE=node:26-trixie-slim
 
-FROM ${BASE} AS build
-# Debian's Node only runs npm. The Node version that runs ringbench is installed as a package.
-RUN apt-get update \
-  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-    ca-certificates libatomic1 npm
+FROM ${NODE} AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 COPY scripts/prepare.js scripts/
@@ -15,8 +13,7 @@ RUN npm ci --no-audit --no-fund
 COPY . .
 RUN npm pack \
   && mkdir -p /out/ringbench \
-  && tar -xzf ringbench-*.tgz -C /out/ringbench --strip-components 1 \
-  && cp -L node_modules/.bin/node /out/node
+  && tar -xzf ringbench-*.tgz -C /out/ringbench --strip-components 1
 # The client libraries of the databases are optional peer dependencies. Making them required keeps `npm prune` from
 # removing them, and they stay at the versions in the lock file.
 RUN npm pkg delete devDependencies peerDependenciesMeta \
@@ -34,7 +31,7 @@ RUN apt-get update \
     fonts-liberation iproute2 kubectl libatomic1 strace tini util-linux-extra \
   && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
     /var/lib/postgresql/* /etc/ssl/private/*
-COPY --from=build /out/node /usr/local/bin/node
+COPY --from=build /usr/local/bin/node /usr/local/bin/node
 # Installed in /node_modules so that a user's engine in /data can import "ringbench".
 COPY --from=build /out/ringbench /node_modules/ringbench
 RUN ln -s /node_modules/ringbench/dist/bench/cli/main.js /usr/local/bin/ringbench

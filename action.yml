@@ -56,6 +56,14 @@ outputs:
 runs:
   using: composite
   steps:
+    - name: Install a Node for ringbench
+      shell: bash
+      run: |
+        # It stays off the PATH, so that the build and the benchmark use the job's own Node.
+        cd "$RUNNER_TEMP"
+        [ ! -x ringbench-node ] || exit 0
+        node=$(npx --yes --allow-scripts=node -p node@26 node -p process.execPath)
+        ln -sf "$node" ringbench-node
     - name: Install ringbench
       shell: bash
       env:
@@ -65,15 +73,12 @@ runs:
         # In a checkout of ringbench itself, keep the installed packages: the job needs them all.
         # Only an earlier step's installation without engines may have to be replaced.
         slim=node_modules/.without-engines
-        if [ -x node_modules/.bin/node ] && { [ -n "$BENCHMARK" ] || [ ! -e $slim ]; }; then exit 0; fi
+        if [ -d node_modules ] && { [ -n "$BENCHMARK" ] || [ ! -e $slim ]; }; then exit 0; fi
         quiet="--omit=dev --no-audit --no-fund"
         # A benchmark of your own needs none of the native engines, which are optional packages.
         [ -z "$BENCHMARK" ] || quiet="$quiet --omit=optional"
         npm ci $quiet --ignore-scripts
         [ -z "$BENCHMARK" ] || touch $slim
-        # Install the Node version that ringbench is developed with.
-        node=$(npm pkg get devDependencies.node | tr -d '"')
-        npm install $quiet --no-save --save-prod "node@$node"
     - name: Build the drivers
       shell: bash
       env:
@@ -81,8 +86,7 @@ runs:
       run: |
         set -f
         [ -z "$DRIVERS" ] ||
-          "$GITHUB_ACTION_PATH/node_modules/.bin/node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" \
-            drivers build $DRIVERS
+          "$RUNNER_TEMP/ringbench-node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" drivers build $DRIVERS
     - name: Measure and compare
       id: gate
       shell: bash
@@ -148,8 +152,7 @@ runs:
         # The build and the benchmark inherit this environment, and may read variables of these names.
         unset BASE BEFORE GROUP_BASE DEFAULT_BRANCH BUILD COMMAND DEFAULT_COMMAND BENCHMARK FORMAT \
           RESULT_FILE SHARED BENCHER_JSON ACTION_JSON METRICS RUNS TOGETHER EXPLAIN FAIL_ON
-        "$GITHUB_ACTION_PATH/node_modules/.bin/node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" \
-          gate ab "$@"
+        "$RUNNER_TEMP/ringbench-node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" gate ab "$@"
     - name: Upload the flame graph
       if: ${{ !cancelled() && steps.gate.outputs.flame-graph != '' }}
       # The verdict must not depend on the upload.

@@ -1,8 +1,8 @@
 // Runs `npm ci` if the packages of this clone are missing or stale. `npm start`, `npm test` and
 // bin/ringbench run it first. With `--dev`, the development dependencies are required too.
 //
-// It is plain JavaScript without dependencies, because the system's Node 20 runs it in a fresh
-// clone. It prints only to standard error, since standard output may be a JSON document.
+// It is plain JavaScript without dependencies, so that even a Node without TypeScript can say that
+// it is too old. It prints only to standard error, since standard output may be a JSON document.
 //
 // npm lists what it has installed in node_modules/.package-lock.json, after the install scripts
 // have succeeded. That list is compared with the lock file by content: Git and `cp` change times.
@@ -15,19 +15,30 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const PID_FILE = path.join(ROOT, "npm-ci.pid");
-/** The same as in engines/storage/node-version.ts, which Node 20 cannot import. */
-const NODE_VERSION_MIN = 26;
+/** The same as in engines/storage/node-version.ts, which an old Node cannot import. */
+const NODE_VERSION_MIN = "26.10";
 const POLL_INTERVAL_MS = 250;
 /** Files by which pnpm, Yarn 1 and later Yarns mark their installations. */
 const OTHER_MANAGERS = [".modules.yaml", ".yarn-integrity", ".yarn-state.yml"];
 
 const needsDev = process.argv.includes("--dev");
 
+if (isNodeTooOld()) {
+  const advice = "install a newer Node, and put it first on the PATH";
+  print(`requires Node ${NODE_VERSION_MIN} or later, found ${process.versions.node}; ${advice}`);
+  process.exit(70);
+}
 try {
   if (findProblem() !== undefined) await installExclusively();
 } catch (error) {
   print(`ENGINE_UNAVAILABLE: cannot install the packages in ${ROOT}: ${error.message}`);
   process.exitCode = 70;
+}
+
+function isNodeTooOld() {
+  const [major, minor] = process.versions.node.split(".").map(Number);
+  const [majorMin, minorMin] = NODE_VERSION_MIN.split(".").map(Number);
+  return major < majorMin || (major === majorMin && minor < minorMin);
 }
 
 /** Returns why the packages must be installed, or undefined if they are current. */
@@ -43,15 +54,12 @@ function findProblem() {
     const problem = folder === "" ? undefined : comparePackage(folder, wanted, installed[folder]);
     if (problem !== undefined) return `${folder.split("node_modules/").at(-1)} ${problem}`;
   }
-  const isNodeTooOld = Number.parseInt(process.versions.node, 10) < NODE_VERSION_MIN;
-  if (isNodeTooOld && !exists("node_modules/.bin/node")) return "the pinned Node is not installed";
   return undefined;
 }
 
 function comparePackage(folder, wanted, actual) {
   if (actual === undefined || !exists(folder)) {
     // npm skips optional packages for other platforms, and those that fail to build.
-    // `npm ci --omit=dev` is how ringbench is installed where the pinned Node cannot start.
     const isRequired = !wanted.optional && (needsDev || !(wanted.dev || wanted.devOptional));
     return isRequired ? "is not installed" : undefined;
   }
@@ -109,14 +117,10 @@ function install(problem) {
     );
   }
   print(`${problem}; running \`npm ci\`, which can take a minute`);
-  // npm must not run on the pinned Node, which it is about to delete.
-  const folders = (process.env.PATH ?? "").split(path.delimiter);
-  const PATH = folders.filter((folder) => !folder.startsWith(modules)).join(path.delimiter);
-  // NODE_ENV=production would omit the pinned Node, and `npm start -s` would silence npm's errors.
+  // NODE_ENV=production would omit the test tools, and `npm start -s` would silence npm's errors.
   const args = ["ci", "--include=dev", "--loglevel=error", "--no-audit", "--no-fund"];
   const { error, status, signal } = spawnSync("npm", args, {
     cwd: ROOT,
-    env: { ...process.env, PATH },
     stdio: ["ignore", process.stderr.fd, process.stderr.fd],
     // On Windows npm is a batch file. Its `prepare` script then explains what to use instead.
     shell: process.platform === "win32",

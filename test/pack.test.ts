@@ -25,7 +25,6 @@ import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES, type Release } from "./promises/releases.ts";
 import withdrawnExports from "./promises/withdrawn-exports.json" with { type: "json" };
-import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { copyTarball } from "./support/tarball.ts";
 import { readText } from "./tidy/checkout.ts";
@@ -47,7 +46,7 @@ function createTestEnvironment(): NodeJS.ProcessEnv {
   return { ...createUserEnvironment(), PATH: path };
 }
 
-/** Returns the environment of a user's shell, with the system's Node, which may be old. */
+/** Returns the environment of a user's shell. */
 function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
@@ -233,9 +232,9 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test("the project has its own Node", async () => {
+  test("the project gets no Node of its own", async () => {
     expect((await shell("npm --version")).stdout).toMatch(new RegExp(`^${npm}\\.`));
-    expect((await shell("node_modules/.bin/node --version")).stdout).toMatch(/^v26\./);
+    expect(existsSync(join(projectDir, "node_modules", "node"))).toBe(false);
   });
 
   test("the default benchmark runs and writes its report", async () => {
@@ -273,16 +272,6 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
 
   test("the examples in docs/extend/library.md compile and run", () =>
     runLibraryExamples(projectDir));
-
-  const oldNode = findOlderNode(process.env);
-  test.skipIf(oldNode === undefined)(
-    "an older Node gets an error with the required version (needs an older Node)",
-    async () => {
-      const program = ["--input-type=module", "-e", 'import "ringbench";'];
-      const importing = execute(oldNode!, program, { cwd: projectDir });
-      await expect(importing).rejects.toThrow("ringbench requires Node 26 or newer, found ");
-    },
-  );
 });
 
 const EXAMPLES = ["shop-workload.ts", "tiny-engine.ts", "tiny-policy.ts", "tiny-store.ts"];

@@ -1,5 +1,5 @@
-// Tests the starter projects as a new user gets them. Each is generated from the tarball with the
-// system's Node, committed, cloned, and then run with the steps of its own CI workflow.
+// Tests the starter projects as a new user gets them. Each is generated from the tarball,
+// committed, cloned, and then run with the steps of its own CI workflow.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -14,7 +14,7 @@ import { readText } from "./tidy/checkout.ts";
 
 let tempDir: string;
 
-/** Returns the environment of a user's shell: the system's Node, and no test-runner variables. */
+/** Returns the environment of a user's shell, without the test runner's variables. */
 function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
@@ -110,6 +110,12 @@ describe.skipIf(!isInstallEnabled)(
       expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
       expect(await shell(clone, "git status --porcelain")).toBe("");
 
+      // A gate in this project uses the ringbench that is installed there.
+      await runRingbenchNew(clone, "gate . --engine src/engine.ts");
+      expect(await shell(path.join(clone, "perf-gate"), "npm run gate -- --help")).toContain(
+        "--base",
+      );
+
       // The CommonJS starter has the same dependencies, so reuse the installed ones.
       await runRingbenchNew(tempDir, "engine common --type commonjs");
       const common = path.join(tempDir, "common");
@@ -131,7 +137,6 @@ describe.skipIf(!isInstallEnabled)(
           "## An engine",
         );
         expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
-        expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
         expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
       } finally {
         fs.rmSync(dir, { recursive: true, force: true });

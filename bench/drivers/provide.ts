@@ -24,7 +24,7 @@ import { joinWithConjunction } from "../../reports/format.ts";
 import type { WarningSink } from "../system/usage.ts";
 import type { BuildOptions } from "./workspace.ts";
 
-export const NO_FFI = `Node ${process.version} has no node:ffi; use Node 26.10 or later`;
+export const NO_FFI = "this Node has no node:ffi; start it without --no-experimental-ffi";
 
 interface ProvideOptions extends Omit<BuildOptions, "report">, WarningSink {
   /** Whether to say only what would be built. Default: false. */

@@ -15,6 +15,10 @@ jobs:
         shard: [1, 2, 3]
     steps:
       - uses: actions/checkout@v7
+      # The runner's own Node is too old for ringbench.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ^26.10
       - run: npm ci
       # With --no, npx never downloads a package of that name.
       - run: npx --no -- ringbench run sweep.yaml --shard "$SHARD/$SHARDS" --out "shards/$SHARD"
@@ -38,6 +42,9 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ^26.10
       - run: npm ci
       - uses: actions/download-artifact@v8
         with:

@@ -89,7 +89,7 @@ export function loadDriver(description: DriverDescription): DriverFunctions {
   };
   const ffi = loadFfi();
   if (ffi === undefined) {
-    throw createError(`Node ${process.version} has no node:ffi; use Node 26.10 or later`);
+    throw createError("this Node has no node:ffi; start it without --no-experimental-ffi");
   }
   if (runtime !== undefined) claimRuntime(runtime, file, name);
   const symbol = findUndefinedSymbol(file);

@@ -2,7 +2,6 @@
 // so that it also runs in virtual time and on a simulated disk.
 
 import fs from "node:fs";
-import { isBuiltin } from "node:module";
 import os from "node:os";
 import { performance } from "node:perf_hooks";
 import { EngineError, ignoreIoErrors } from "../errors.ts";
@@ -10,7 +9,7 @@ import { startWriteback } from "./c-library.ts";
 import type { File, FileSystem, OpenMode } from "./filesystem.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { MappedTail } from "./mapped-tail.ts";
-import { describeNodeRequirement } from "./node-version.ts";
+import { findNodeVersionProblem } from "./node-version.ts";
 import { canReadCached, ProbeSchedule, readCached, setReadAhead } from "./page-cache.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
@@ -395,12 +394,10 @@ function readBootId(): number {
   }
 }
 
-// A Node version without node:sqlite is too old, and would fail later with a confusing error.
-if (!isBuiltin("node:sqlite")) {
-  throw new EngineError(
-    "ENGINE_UNAVAILABLE",
-    `ringbench ${describeNodeRequirement(process.versions.node)}`,
-  );
+// An older Node would fail later with a confusing error.
+const nodeProblem = findNodeVersionProblem(process.versions.node);
+if (nodeProblem !== undefined) {
+  throw new EngineError("ENGINE_UNAVAILABLE", `ringbench ${nodeProblem}`);
 }
 
 function listTree(dir: string): string[] {

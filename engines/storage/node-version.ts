@@ -1,17 +1,16 @@
 // Checks the Node version, because installers may ignore the `engines` field of package.json.
 
-const NODE_MAJOR_MIN = 26;
+/** The first version with `node:ffi`. */
+const NODE_VERSION_MIN = "26.10";
 
-/** Returns an error message if a version such as "18.19.1" is too old, and otherwise undefined. */
+/**
+ * Returns an error message if a version such as "24.19.1" is too old, and otherwise undefined. The
+ * caller adds the subject.
+ */
 export function findNodeVersionProblem(version: string): string | undefined {
-  if (Number.parseInt(version, 10) >= NODE_MAJOR_MIN) return undefined;
-  return describeNodeRequirement(version);
-}
-
-/** Returns a message with the required version and how to get it. The caller adds the subject. */
-export function describeNodeRequirement(version: string): string {
-  const advice =
-    "install a newer version and put it on the PATH, or use `npx " +
-    "node` if your project includes one";
-  return `requires Node ${NODE_MAJOR_MIN} or newer, found ${version}; ${advice}`;
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  const [majorMin = 0, minorMin = 0] = NODE_VERSION_MIN.split(".").map(Number);
+  if (major > majorMin || (major === majorMin && minor >= minorMin)) return undefined;
+  const advice = "install a newer Node, and put it first on the PATH";
+  return `requires Node ${NODE_VERSION_MIN} or later, found ${version}; ${advice}`;
 }

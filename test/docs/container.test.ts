@@ -23,11 +23,16 @@ test("the prepare script is copied before `npm ci` runs it", () => {
   for (const script of scripts) expect(before).toContain(`COPY ${script} `);
 });
 
-test("Node and the clients of databases have versions in the lock file", () => {
+test("the clients of databases have versions in the lock file", () => {
   const { packages } = JSON.parse(readText("package-lock.json"));
-  const names = ["node", ...Object.keys(manifest.peerDependencies)];
+  const names = Object.keys(manifest.peerDependencies);
   expect(names).toEqual(expect.arrayContaining(["pg", "redis"]));
   expect(names.filter((name) => packages[`node_modules/${name}`] === undefined)).toEqual([]);
+});
+
+test("the image has the major version of Node that the package requires", () => {
+  const [major] = /\d+/.exec(manifest.engines.node)!;
+  expect(containerfile).toContain(`\nARG NODE=node:${major}-`);
 });
 
 test(".dockerignore covers everything in .gitignore", () => {

@@ -51,6 +51,7 @@ function runJob({ dir, work, env }: Workspace, steps: readonly Step[], shard?: n
     const text = JSON.stringify(given).replace(/\$\{\{ (\S+) \}\}/g, (_, key) => `${context[key]}`);
     const step: Step = JSON.parse(text);
     const action = step.uses?.split("@")[0];
+    if (action === "actions/setup-node") continue;
     if (action === "actions/checkout") fs.cpSync(work, cwd, { recursive: true });
     else if (action === "actions/upload-artifact") {
       const source = path.join(cwd, step.with!.path);
@@ -70,6 +71,14 @@ function runJob({ dir, work, env }: Workspace, steps: readonly Step[], shard?: n
   }
   return outcome;
 }
+
+test.each(["shard", "merge"])("the job %s sets up a Node that can run ringbench", (job) => {
+  const { engines } = JSON.parse(fs.readFileSync("package.json", "utf8"));
+  expect(jobs[job].steps[1]).toEqual({
+    uses: expect.stringContaining("actions/setup-node@"),
+    with: { "node-version": engines.node.replace(">=", "^") },
+  });
+});
 
 test("a failed shard cancels neither the other shards nor the merge", () => {
   expect(jobs.shard.strategy["fail-fast"]).toBe(false);

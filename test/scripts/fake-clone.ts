@@ -16,17 +16,15 @@ const NPM = `#!/bin/sh
 echo "$*" >> npm.log
 echo "output of npm"
 [ -z "$NPM_FAILS" ] || exit 1
-mkdir -p node_modules/zod node_modules/vitest node_modules/node/bin
-printf '#!/bin/sh\\nIS_PINNED=yes exec "$REAL_NODE" "$@"' > node_modules/node/bin/node
-chmod +x node_modules/node/bin/node
+mkdir -p node_modules/zod node_modules/vitest
 cp installed.json node_modules/.package-lock.json
 `;
 
 const PROGRAM = `
-const { RINGBENCH_LAUNCHER: launcher, IS_PINNED, PATH } = process.env;
+const { RINGBENCH_LAUNCHER: launcher, PATH } = process.env;
 const { pid, argv } = process;
 const args = argv.slice(2);
-console.log(JSON.stringify({ args, cwd: process.cwd(), pid, launcher, IS_PINNED, PATH }));
+console.log(JSON.stringify({ args, cwd: process.cwd(), pid, launcher, PATH }));
 process.exitCode = 2;
 `;
 
@@ -51,7 +49,7 @@ export function createFakeClone() {
   write("tools/npm", NPM);
   fs.chmodSync(path.join(root, "tools/npm"), 0o755);
   fs.symlinkSync(process.execPath, path.join(root, "tools/node"));
-  const env = { PATH: `${root}/tools:/usr/bin:/bin`, REAL_NODE: process.execPath };
+  const env = { PATH: `${root}/tools:/usr/bin:/bin` };
   const listNpmCalls = () => fs.readFileSync(`${root}/npm.log`, "utf8").split("\n").slice(0, -1);
   return { dir, root, env, write, listNpmCalls };
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { expect, test } from "vitest";
 import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
+import { imitateNodeVersion } from "../support/node-version.ts";
 import { createFakeClone, PACKAGES } from "./fake-clone.ts";
 
 type Clone = ReturnType<typeof createFakeClone>;
@@ -112,9 +113,15 @@ test("a second command waits for a running installation, but not for a killed on
   expect(clone.listNpmCalls()).toHaveLength(1);
 });
 
-test("the installer requires the same Node as the program", () => {
-  const text = fs.readFileSync("scripts/install-packages.js", "utf8");
-  const major = Number(/NODE_VERSION_MIN = (\d+);/.exec(text)![1]);
-  expect(findNodeVersionProblem(`${major}.0.0`)).toBeUndefined();
-  expect(findNodeVersionProblem(`${major - 1}.0.0`)).toBeDefined();
+test.each([
+  ["24.21.0", 70],
+  ["26.9.1", 70],
+  ["26.10.0", 0],
+  ["27.0.0", 0],
+])("the installer and the program agree on Node %s", (version, status) => {
+  const clone = createInstalledClone();
+  const problem = findNodeVersionProblem(version);
+  const stderr = problem === undefined ? "" : `ringbench: ${problem}\n`;
+  const env = { NODE_OPTIONS: imitateNodeVersion(version) };
+  expect(run(clone, [], env)).toMatchObject({ status, stderr });
 });

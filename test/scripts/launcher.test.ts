@@ -15,9 +15,7 @@ test("the launcher installs, then becomes the program, also through a chain of l
     const { status, stdout, pid } = spawnSync(launcher, args, { cwd: dir, env, encoding: "utf8" });
     expect(status).toBe(2);
     // With the same process id, signals reach the program directly.
-    const expected = { args, cwd: dir, pid, launcher };
-    // The program runs on the pinned Node, and the user's commands on the user's.
-    expect(JSON.parse(stdout)).toEqual({ ...expected, IS_PINNED: "yes", PATH: env.PATH });
+    expect(JSON.parse(stdout)).toEqual({ args, cwd: dir, pid, launcher, PATH: env.PATH });
   }
   expect(listNpmCalls()).toHaveLength(1);
 });
@@ -32,5 +30,5 @@ test("without Node, the launcher says what to install", () => {
   const { dir, root } = createFakeClone();
   const options = { env: { PATH: dir }, encoding: "utf8" } as const;
   const { status, stderr } = spawnSync(`${root}/bin/ringbench`, options);
-  expect([status, stderr]).toEqual([70, expect.stringContaining("install Node 26 or later")]);
+  expect([status, stderr]).toEqual([70, expect.stringContaining("install Node 26.10 or later")]);
 });

@@ -17,9 +17,10 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(checkout, { recursive: true }));
 
-function runPrepare(command: string, project: string, isGlobal: boolean) {
+function runPrepare(command: string, project: string, isGlobal: boolean, NODE_OPTIONS = "") {
   const env = {
     PATH: process.env.PATH,
+    NODE_OPTIONS,
     npm_command: command,
     npm_config_local_prefix: project,
     npm_package_json: path.join(checkout, "package.json"),
@@ -43,6 +44,13 @@ test.each([
   const { status, output } = runPrepare(command, path.join(checkout, project), isGlobal);
   expect(status).toBe(1);
   expect(output).toMatch(/^ringbench: .* without its development dependencies; run `npm ci` .*\n$/);
+});
+
+test("a Node that cannot run the build names the required version", () => {
+  const { status, output } = runPrepare("pack", checkout, false, "--no-strip-types");
+  const required = JSON.parse(fs.readFileSync("package.json", "utf8")).engines.node.slice(2);
+  expect(status).toBe(1);
+  expect(output).toMatch(new RegExp(`^ringbench: requires Node ${required} or later, .*\\n$`));
 });
 
 test("the real npm pack fails with the message and no stack trace", () => {

@@ -9,7 +9,6 @@ import { delimiter, join } from "node:path";
 import { findNamespaceProblem } from "../../bench/addons/databases/servers/network.ts";
 import { checkColdCacheSupport } from "../../bench/run/stores/cold.ts";
 import { canLimitMemory } from "../../bench/system/process/memory-group.ts";
-import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import type { SourceFileInfo } from "../tidy/file-info.ts";
 import type { Problem } from "../tidy/problem.ts";
 
@@ -72,15 +71,6 @@ export function hasGnuDd(): boolean {
 /** Finds PostgreSQL's programs, which Debian installs in a per-version folder outside the PATH. */
 export function findPostgresFolder(): string | undefined {
   return globSync("/usr/lib/postgresql/*/bin").find((folder) => existsSync(join(folder, "initdb")));
-}
-
-/** Finds the first Node on the PATH that is too old for ringbench, as system Nodes often are. */
-export function findOlderNode(env: Environment): string | undefined {
-  const programs = (env.PATH ?? "").split(delimiter).map((folder) => join(folder, "node"));
-  return programs.filter(existsSync).find((program) => {
-    const { stdout } = spawnSync(program, ["--version"], { encoding: "utf8" });
-    return findNodeVersionProblem(stdout.replace("v", "")) !== undefined;
-  });
 }
 
 /**
@@ -220,11 +210,6 @@ export function listSkipReasons(env: Environment): SkipReason[] {
     { prerequisite: "control groups", pattern: /needs control groups/i, present: canLimitMemory() },
     { prerequisite: "jq", pattern: /needs jq/i, present: hasProgram(env, ["jq"]) },
     { prerequisite: "taskset", pattern: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
-    {
-      prerequisite: "an older Node",
-      pattern: /needs an older Node/,
-      present: findOlderNode(env) !== undefined,
-    },
     {
       prerequisite: "package installation",
       pattern: /RINGBENCH_INSTALL/,

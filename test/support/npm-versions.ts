@@ -19,9 +19,6 @@ export async function installNpm(
   const options = { env: { ...env, ...quick } };
   await promisify(execFile)("npm", ["install", "--prefix", dir, `npm@${version}`], options);
   const folders = [path.join(dir, "node_modules", ".bin"), env.PATH];
-  // npm 12 requires Node 22 or later. Earlier versions run on the system's Node, which may be
-  // older.
-  if (version >= 12) folders.unshift(path.dirname(process.execPath));
   return { ...options.env, PATH: folders.join(path.delimiter) };
 }
 

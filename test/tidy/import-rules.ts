@@ -189,7 +189,6 @@ const COMMANDS: Readonly<Record<string, string>> = {
   "@biomejs/biome": "biome",
   typescript: "tsc",
   vitest: "vitest",
-  node: "node",
 };
 
 /** Checks that every declared package is used. Biome checks the reverse. */

@@ -235,11 +235,11 @@ test("an outdated Node version is reported in one line, before anything is loade
   });
   expect(status).toBe(70);
   expect(stderr).toBe(
-    "ringbench: requires Node 26 or newer, found 18.19.1; install a newer version and put it " +
-      "on the PATH, or use `npx node` if your project includes one\n",
+    "ringbench: requires Node 26.10 or later, found 18.19.1; install a newer Node, and put it " +
+      "first on the PATH\n",
   );
   const { engines } = JSON.parse(fs.readFileSync("package.json", "utf8"));
-  expect(engines.node).toBe(">=26");
+  expect(engines.node).toBe(">=26.10");
 });
 
 describe("sim", () => {

@@ -89,7 +89,7 @@ test("without node:ffi, the error names the Node that has it", () => {
   const env = { ...process.env, NODE_OPTIONS: "--no-experimental-ffi" };
   const file = writeFile(describeAs(FIELDS));
   const { stderr } = spawnSync(process.execPath, [...args, file], { env, encoding: "utf8" });
-  expect(stderr).toMatch(/ENGINE_UNAVAILABLE: .*no node:ffi; use Node 26/);
+  expect(stderr).toMatch(/ENGINE_UNAVAILABLE: .*no node:ffi; start it without/);
 });
 
 describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", () => {

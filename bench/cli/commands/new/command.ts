@@ -1,7 +1,8 @@
 // `ringbench new`: writes a starter project.
 //
 //  1. Plan the files (engine.ts, driver.ts, gate.ts), and refuse if any of them exists.
-//  2. Pack ringbench as a tarball for the project (tarball.ts), unless it is a driver.
+//  2. Pack ringbench as a tarball for the project (tarball.ts), unless it is a driver, or the
+//     project has ringbench already.
 //  3. Write all files, or none.
 
 import fs from "node:fs";
@@ -20,6 +21,7 @@ import { Interrupt } from "../../terminal/interrupt.ts";
 import { createDriverStarter, LANGUAGES } from "./driver.ts";
 import { createEngineStarter } from "./engine.ts";
 import { createGateStarter, type GateStarterFlags } from "./gate.ts";
+import { dependsOnRingbench } from "./repository.ts";
 import { formatFileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
 import { packRingbench, type Tarball } from "./tarball.ts";
 
@@ -83,7 +85,9 @@ export function createNewCommand(context: CliContext): Command {
       const format =
         flags.format === undefined ? undefined : parseChoice("--format", flags.format, FORMATS);
       const gateFlags = { ...flags, format, type: parseModuleType(flags) };
-      createProject(context, dir, flags, (tarball) => createGateStarter(dir, gateFlags, tarball));
+      const plan = (tarball?: Tarball) => createGateStarter(dir, gateFlags, tarball);
+      if (flags.from === undefined && dependsOnRingbench(dir)) writeProject(context, dir, plan());
+      else createProject(context, dir, flags, plan);
     });
   const newCommand = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
   for (const command of [engine, gate]) {

@@ -84,7 +84,7 @@ export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarb
 export function deriveEngineName(dir: string): string {
   const given = path.basename(path.resolve(dir)).toLowerCase().slice(0, NAME_LENGTH_MAX);
   const name = given.match(/[a-z\d]+/g)?.join("-") ?? "mine";
-  return [...listBuiltInEngines(), "ringbench", "node"].includes(name) ? `my-${name}` : name;
+  return [...listBuiltInEngines(), "ringbench"].includes(name) ? `my-${name}` : name;
 }
 
 function renderExampleEngine(name: string): string {

@@ -27,6 +27,10 @@ import type { Tarball } from "./tarball.ts";
 
 const ADAPTER = `${GATE_DIR}/gated-engine.js`;
 const WORKFLOW = `.github/workflows/${GATE_DIR}.yml`;
+const PACKAGE = {
+  name: GATE_DIR,
+  scripts: { gate: "sh gate.sh", ringbench: "cd .. && ringbench" },
+};
 const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
 const TOOLCHAIN_FILES = { rust: "Cargo.toml", node: "package.json" } as const;
 
@@ -39,7 +43,7 @@ const GO_MODULE_FILE: StarterFile = {
 
 /**
  * The native engines are optional dependencies, and take more space than all the rest.
- * Without them, `npm install` takes 67 MB besides the 210 MB of Node.
+ * Without them, `npm install` takes 67 MB.
  */
 const NPM_SETTINGS_FILE: StarterFile = {
   path: `${GATE_DIR}/.npmrc`,
@@ -83,9 +87,12 @@ export interface GateStarterFlags {
 
 /** The parts in which the gate of a store differs from that of a project's own benchmark. */
 interface GatePlan {
-  /** The text of gate.sh. */
-  readonly script: string;
-  readonly files: readonly StarterFile[];
+  /** The template of gate.sh, and its values. */
+  readonly script: readonly [template: string, values: Readonly<Record<string, string>>];
+  /** The adapter of a store. */
+  readonly adapter?: StarterFile;
+  /** Whether the gate needs none of ringbench's optional packages. */
+  readonly omitsEngines?: true;
   /** The toolchains that the workflow sets up. */
   readonly toolchains: readonly Toolchain[];
   /** Whether a driver is built, which may need a newer Go than the repository. */
@@ -101,51 +108,115 @@ interface GatePlan {
   readonly notes: readonly string[];
 }
 
-/** @throws UsageError when a gate cannot be set up in the repository with these flags */
-export function createGateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
+/** The parts of a gate that depend on where its ringbench is installed. */
+interface Installation extends Pick<Starter, "files" | "steps" | "notes"> {
+  /** The folder of the package that depends on ringbench, relative to the repository. */
+  readonly home: string;
+  /** The lines of the workflow's step that installs it. */
+  readonly workflowStep: readonly string[];
+  /** The sentence of the README that says how to install it. */
+  readonly instruction: string;
+}
+
+/**
+ * @param tarball the ringbench to pin; undefined to use the one that the project depends on
+ * @throws UsageError when a gate cannot be set up in the repository with these flags
+ */
+export function createGateStarter(
+  dir: string,
+  flags: GateStarterFlags,
+  tarball: Tarball | undefined,
+): Starter {
   checkGateFlags(flags);
   const repository = readRepository(dir);
   const type = flags.type ?? (repository.manifest.type === "module" ? "module" : "commonjs");
   const plan = planGate(repository, flags, type);
-  const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
-  const setup = formatSetupSteps(repository, plan);
+  const installation =
+    tarball === undefined
+      ? planReuse(repository, flags, type)
+      : planInstallation(repository, plan, type, tarball);
+  const [template, values] = plan.script;
+  const launcher = renderStarterTemplate("gate-launcher.sh", { home: installation.home });
+  const workflow = renderStarterTemplate("gate-workflow.yml", {
+    setup: formatSetupSteps(repository, plan),
+    install: installation.workflowStep.join("\n        "),
+    run: plan.run,
+  });
   const baseFlag = plan.localBase === undefined ? "" : ` -- --base ${plan.localBase}`;
   const ignoreFiles = needsIgnoreFile(dir) ? [RESULTS_IGNORE_FILE] : [];
   const outside = [WORKFLOW, ...ignoreFiles.map((file) => file.path)].map((file) => `../${file}`);
   const files = [
-    ...plan.files,
+    ...(plan.adapter ? [plan.adapter] : []),
     {
       path: `${GATE_DIR}/gate.sh`,
       about: "defines how a version is built, and what is measured",
-      content: plan.script,
+      content: renderStarterTemplate(template, { ...values, launcher }),
     },
-    ...createPackageFiles(
-      { home: GATE_DIR, name: GATE_DIR, type, scripts, tools: [], ignored: [] },
-      tarball,
-    ),
-    ...(repository.files.includes("go.mod") ? [GO_MODULE_FILE] : []),
+    ...installation.files,
     ...ignoreFiles,
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content:
-        renderStarterTemplate("gate-workflow.yml", { setup, run: plan.run }) + plan.laterSteps,
+      content: workflow + plan.laterSteps,
     },
   ];
   return {
     home: GATE_DIR,
     files: withReadme(files, GATE_DIR, (list) =>
       renderStarterTemplate("gate-readme.txt", {
+        install: installation.instruction,
         files: [list, ...plan.notes].join("\n\n"),
+        packages: path.relative(GATE_DIR, `${installation.home}/node_modules`),
         guide: plan.guide,
       }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
-    steps: ["npm install", `git add . ${outside.join(" ")}`, `npm run gate${baseFlag}`],
-    notes: [
-      ...plan.notes,
-      "Commit these files with the package-lock.json that `npm install` writes.",
+    steps: [...installation.steps, `git add . ${outside.join(" ")}`, `npm run gate${baseFlag}`],
+    notes: [...plan.notes, ...installation.notes],
+  };
+}
+
+function planInstallation(
+  repository: Repository,
+  { omitsEngines }: GatePlan,
+  type: ModuleType,
+  tarball: Tarball,
+): Installation {
+  const options = { ...PACKAGE, home: GATE_DIR, type, tools: [], ignored: [] };
+  return {
+    home: GATE_DIR,
+    files: [
+      ...createPackageFiles(options, tarball),
+      ...(omitsEngines ? [NPM_SETTINGS_FILE] : []),
+      ...(repository.files.includes("go.mod") ? [GO_MODULE_FILE] : []),
     ],
+    workflowStep: ["run: npm ci", `working-directory: ${GATE_DIR}`],
+    instruction: "Run `npm install` here, and commit `package-lock.json`, which CI needs.",
+    steps: ["npm install"],
+    notes: ["Commit these files with the package-lock.json that `npm install` writes."],
+  };
+}
+
+function planReuse(
+  repository: Repository,
+  { build }: GateStarterFlags,
+  type: ModuleType,
+): Installation {
+  const manifest = {
+    path: `${GATE_DIR}/package.json`,
+    about: "the scripts, which use the ringbench of your project",
+    content: `${JSON.stringify({ ...PACKAGE, private: true, type }, null, 2)}\n`,
+  };
+  // With another package manager, only the user's build command can install the packages.
+  const isOtherManager = NON_NPM_LOCK_FILES.some((name) => repository.files.includes(name));
+  const command = (isOtherManager && build) || inferInstallCommand(repository);
+  return {
+    home: ".",
+    files: [manifest],
+    workflowStep: [`run: ${JSON.stringify(command)}`],
+    instruction: "It uses the ringbench of the project, so install the project's packages first.",
+    steps: [],
+    notes: ["The gate uses the ringbench in your package.json. To pin another, pass --from."],
   };
 }
 
@@ -220,11 +291,8 @@ function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFl
     "The driver cannot be built with Pebble's default branch. Outside of a pull request, name " +
     "the release branch with --base.";
   return {
-    script: renderStarterTemplate("gate-engine.sh", {
-      build: quoteShellArg(build || "true"),
-      engine: `${name}@.`,
-    }),
-    files: [NPM_SETTINGS_FILE],
+    script: ["gate-engine.sh", { build: quoteShellArg(build || "true"), engine: `${name}@.` }],
+    omitsEngines: true,
     toolchains: [toolchain],
     buildsDriver: true,
     ...(isPebble && { localBase: `origin/${PEBBLE_RELEASE_BRANCH}` }),
@@ -254,15 +322,15 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
     ...(resultFile === undefined ? [] : ["--result-file", resultFile]),
     ...["--fail-on", "regressed"],
   ];
-  const script = renderStarterTemplate("gate-benchmark.sh", {
+  const values = {
     definitions: options.definitions ?? "",
     build: quoteEditable((options.build ?? inferBuildCommand(repository)) || "true"),
     command: quoteEditable(command),
     flags: flags.map(quoteShellArg).join(" "),
-  });
+  };
   return {
-    script,
-    files: [NPM_SETTINGS_FILE],
+    script: ["gate-benchmark.sh", values],
+    omitsEngines: true,
     toolchains,
     run: BENCHMARK_STEP,
     laterSteps: "",
@@ -287,12 +355,10 @@ function planStoreGate(
   const hasBuildStep = flags.build !== undefined || manifest.scripts?.build !== undefined;
   const hasCustomEngine = flags.engine !== undefined;
   const engine = hasCustomEngine ? resolveEnginePath(dir, flags.engine, hasBuildStep) : ADAPTER;
+  const values = { build: quoteShellArg(build || "true"), engine: quoteShellArg(`./${engine}`) };
   return {
-    script: renderStarterTemplate("gate.sh", {
-      build: quoteShellArg(build || "true"),
-      engine: quoteShellArg(`./${engine}`),
-    }),
-    files: hasCustomEngine ? [] : [createAdapterFile(type)],
+    script: ["gate.sh", values],
+    ...(!hasCustomEngine && { adapter: createAdapterFile(type) }),
     toolchains: [],
     run: "npm run gate",
     laterSteps: UPLOAD_STEP,
@@ -329,21 +395,24 @@ function findGoVersionFile(files: readonly string[]): string | undefined {
 }
 
 /** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
-function inferBuildCommand({ dir, manifest }: Repository): string {
+function inferBuildCommand(repository: Repository): string {
+  const build = repository.manifest.scripts?.build === undefined ? "" : "npm run build";
+  return [inferInstallCommand(repository), build].filter(Boolean).join(" && ");
+}
+
+/** Returns the command that installs the project's packages, or "" if it has none. */
+function inferInstallCommand({ dir, manifest }: Repository): string {
   const has = (name: string) => fs.existsSync(path.join(dir, name));
-  const steps: string[] = [];
+  if (has("package-lock.json") || has("npm-shrinkwrap.json")) return "npm ci";
   const otherLockFile = NON_NPM_LOCK_FILES.find(has);
-  if (has("package-lock.json") || has("npm-shrinkwrap.json")) steps.push("npm ci");
-  else if (otherLockFile !== undefined) {
+  if (otherLockFile !== undefined) {
     throw new UsageError(
       `${dir} has ${otherLockFile}, which npm does not support: use --build to set the ` +
         "command that installs and builds the project",
     );
-  } else if (manifest.dependencies ?? manifest.devDependencies) {
-    steps.push("npm install --no-package-lock");
   }
-  if (manifest.scripts?.build !== undefined) steps.push("npm run build");
-  return steps.join(" && ");
+  const hasPackages = (manifest.dependencies ?? manifest.devDependencies) !== undefined;
+  return hasPackages ? "npm install --no-package-lock" : "";
 }
 
 /**

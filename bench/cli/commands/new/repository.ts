@@ -66,6 +66,12 @@ export function readRepository(dir: string): Repository {
   return { dir, manifest: readManifest(dir), files: listSourceFiles(dir, "").sort(), read };
 }
 
+/** @throws UsageError when the package.json in `dir` is invalid */
+export function dependsOnRingbench(dir: string): boolean {
+  const { dependencies, devDependencies } = readManifest(dir);
+  return (dependencies?.ringbench ?? devDependencies?.ringbench) !== undefined;
+}
+
 function listSourceFiles(root: string, prefix: string): string[] {
   let entries: fs.Dirent[];
   try {

@@ -61,7 +61,7 @@ interface PackageOptions {
   readonly name: string;
   readonly type: ModuleType;
   readonly scripts: Readonly<Record<string, string>>;
-  /** Names of ringbench's devDependencies that the project needs in addition to Node. */
+  /** Names of ringbench's devDependencies that the project needs. */
   readonly tools: readonly string[];
   /** Folders that git ignores besides node_modules. */
   readonly ignored: readonly string[];
@@ -72,17 +72,14 @@ interface RingbenchManifest {
   readonly allowScripts: Readonly<Record<string, boolean>>;
 }
 
-/**
- * Creates the files with which `npm install` installs the pinned ringbench and a Node that can run
- * it.
- */
+/** Creates the files with which `npm install` installs the pinned ringbench. */
 export function createPackageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
   const { home, name, type, scripts, tools, ignored } = options;
   const ringbenchManifest: RingbenchManifest = JSON.parse(
     fs.readFileSync(path.join(getPackageDir(), "package.json"), "utf8"),
   );
   const vendored = `vendor/ringbench-${tarball.version}.tgz`;
-  const pinned = ["node", ...tools].map((tool) => {
+  const pinned = tools.map((tool) => {
     return [tool, ringbenchManifest.devDependencies[tool]!.replace("^", "")] as const;
   });
   // Sorted, because npm writes them in that order.
@@ -93,8 +90,7 @@ export function createPackageFiles(options: PackageOptions, tarball: Tarball): S
     type,
     scripts,
     devDependencies: Object.fromEntries(packages),
-    // Since version 12, npm runs only the install scripts listed here. The script of the `node`
-    // package downloads the Node binary.
+    // Since version 12, npm runs only the install scripts listed here.
     allowScripts: ringbenchManifest.allowScripts,
   };
   const rules = [
@@ -105,7 +101,7 @@ export function createPackageFiles(options: PackageOptions, tarball: Tarball): S
   return [
     {
       path: path.join(home, "package.json"),
-      about: "the scripts, and pinned versions of ringbench and Node",
+      about: "the scripts, and the pinned version of ringbench",
       content: `${JSON.stringify(manifest, null, 2)}\n`,
     },
     {

@@ -50,6 +50,15 @@ const read = (...parts: string[]) => fs.readFileSync(path.join(...parts), "utf8"
 const readStarterFile = ({ files }: Starter, name: string) =>
   String(files.find((file) => file.path === name)!.content);
 
+const INSTALLED = "node_modules/ringbench/dist/bench/cli/main.js";
+
+/** Runs gate.sh with a shell in place of its Node, so that a shell script can be its ringbench. */
+function runGateScript(dir: string, env: NodeJS.ProcessEnv = process.env, ...args: string[]) {
+  const cwd = path.join(dir, "perf-gate");
+  const options = { cwd, env: { ...env, GATE_NODE: "/bin/sh" }, encoding: "utf8" } as const;
+  return execFileSync("sh", ["gate.sh", ...args], options);
+}
+
 function listFiles(dir: string): string[] {
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => !entry.isDirectory());
@@ -75,7 +84,7 @@ describe("new engine", () => {
     expect(out).toContain(`cd '${dir}'\n`);
     const { ringbench, ...others } = JSON.parse(read(dir, "package.json")).devDependencies;
     expect(ringbench).toBe("file:vendor/ringbench-7.8.9.tgz");
-    expect(Object.keys(others)).toEqual(["@types/node", "node", "typescript"]);
+    expect(Object.keys(others)).toEqual(["@types/node", "typescript"]);
     for (const version of Object.values(others)) expect(version).toMatch(/^\d+\.\d+\.\d+$/);
     expect(fs.readFileSync(path.join(dir, files.at(-1)!))).toEqual(fs.readFileSync(tarball));
   });
@@ -177,10 +186,31 @@ describe("new gate", () => {
     [filesWithBuild, {}, "npm ci && npm run build"],
     [{ "yarn.lock": "" }, { build: "yarn && echo '$&' \"$1\"" }, "yarn && echo '$&' \"$1\""],
   ])("a repository with %j and the flags %j is built with %s", (files, flags, build) => {
-    const script = readStarterFile(createGate(createRepository(files), flags), "perf-gate/gate.sh");
-    const program = `ringbench() { printf '%s\\n' "$@"; }\n${script}`;
-    const args = execFileSync("sh", ["-c", program], { encoding: "utf8" }).split("\n");
+    const dir = createRepository({ ...files, [`perf-gate/${INSTALLED}`]: `printf '%s\\n' "$@"` });
+    const script = readStarterFile(createGate(dir, flags), "perf-gate/gate.sh");
+    const args = runGateScript(writeFiles(dir, { "perf-gate/gate.sh": script })).split("\n");
     expect(args[args.indexOf("--build") + 1]).toBe(build);
+  });
+
+  test.each([
+    ["dependencies", {}, [], "npm install --no-package-lock"],
+    ["devDependencies", { "package-lock.json": "" }, [], "npm ci"],
+    ["devDependencies", { "yarn.lock": "" }, ["--build", "yarn # a: b"], "yarn # a: b"],
+  ])("reuses a ringbench in the project's %s, with %j", async (kind, files, flags, install) => {
+    const manifest = JSON.stringify({ [kind]: { ringbench: "file:a.tgz" } });
+    const dir = createRepository({ ...files, "package.json": manifest, [INSTALLED]: "echo own" });
+    expect(await cli("new", "gate", dir, ...flags)).toMatchObject({ exit: 0, err: "" });
+    const written = listFiles(path.join(dir, "perf-gate"));
+    expect(written).toEqual(["README.md", "gate.sh", "gated-engine.js", "package.json"]);
+    expect(runGateScript(dir)).toBe("own\n");
+    const { steps } = parse(read(dir, ".github/workflows/perf-gate.yml")).jobs.gate;
+    expect(steps[1]).toEqual({ run: install });
+  });
+
+  test("--from pins a ringbench although the project has one", async () => {
+    const dir = createRepository({ "package.json": '{ "dependencies": { "ringbench": "1" } }' });
+    await cli("new", "gate", dir, "--from", tarball);
+    expect(listFiles(dir)).toContain("perf-gate/vendor/ringbench-7.8.9.tgz");
   });
 
   test("--engine replaces the adapter, with a path relative to each checkout", () => {
@@ -209,16 +239,11 @@ describe("new gate for a project's own benchmark", () => {
     const { exit, out, err } = await cli("new", "gate", dir, "--from", tarball, ...flags);
     expect([exit, err]).toEqual([0, ""]);
     const bin = path.join(dir, "perf-gate/node_modules/.bin");
-    writeFiles(bin, {
-      node: '#!/bin/sh\nexec "$@"',
-      ringbench: `#!/bin/sh\nprintf '%s\\0' "$PATH$npm_config_omit" "$@"`,
-    });
-    for (const name of ["node", "ringbench"]) fs.chmodSync(path.join(bin, name), 0o755);
+    const stub = `printf '%s\\0' "$PATH$npm_config_omit" "$@"`;
+    writeFiles(dir, { [`perf-gate/${INSTALLED}`]: stub });
     // npm sets both for its scripts, and neither may reach the project's tools.
     const PATH = `${bin}:${dir}/node_modules/.bin:/my tools:/usr/bin:/bin`;
-    const env = { PATH, npm_config_omit: "optional" };
-    const options = { cwd: path.join(dir, "perf-gate"), env, encoding: "utf8" } as const;
-    const printed = execFileSync("sh", ["gate.sh", "--runs", "6"], options);
+    const printed = runGateScript(dir, { PATH, npm_config_omit: "optional" }, "--runs", "6");
     const [searchPath, ...args] = printed.split("\0").slice(0, -1);
     const flag = (name: string) => (args.includes(name) ? args[args.indexOf(name) + 1] : undefined);
     const { steps } = parse(read(dir, ".github/workflows/perf-gate.yml")).jobs.gate;
@@ -274,11 +299,12 @@ describe("new gate for a project's own benchmark", () => {
     const stubs = {
       // The workspace of this Go lists every module but `old`.
       go: '#!/bin/sh\nif [ $1 = list ]; then pwd | grep -v old$; else echo "$GOWORK $3"; fi',
-      "perf-gate/node_modules/.bin/ringbench": '#!/bin/sh\nsh -c "$4" && sh -c "$6"',
+      [`perf-gate/${INSTALLED}`]: 'sh -c "$4" && sh -c "$6"',
     };
     writeFiles(dir, { ...stubs, ...goModule("z") });
     fs.chmodSync(path.join(dir, "go"), 0o755);
-    const script = "rm -r .git; git init -q; PATH=$PWD:$PATH GOWORK= sh perf-gate/gate.sh";
+    const script =
+      "rm -r .git; git init -q; PATH=$PWD:$PATH GOWORK= GATE_NODE=sh sh perf-gate/gate.sh";
     expect(execFileSync("sh", ["-ec", script], { cwd: dir, encoding: "utf8" })).toBe(
       `${calls.join("\n")}\nauto ./z\n`.repeat(2),
     );
@@ -293,7 +319,7 @@ describe("new gate for a project's own benchmark", () => {
   test("the workflow compares only the change that adds the gate with itself", async () => {
     const { dir, run } = await generate(GO);
     const commit = "git -c user.name=a -c user.email=a@localhost commit -q --allow-empty -m a";
-    const step = `(cd perf-gate; npm() { echo "$@"; }\n${run})`;
+    const step = `(cd perf-gate; npx() { :; }; npm() { echo "$@"; }\n${run})`;
     const script = ["rm -r .git; git init -q", commit, "git add .", commit, step, commit, step];
     expect(execFileSync("sh", ["-ec", script.join("\n")], { cwd: dir, encoding: "utf8" })).toBe(
       "This change adds the gate, so it is compared with itself.\n" +

@@ -64,7 +64,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver in C (needs cc)", ()
   test("without node:ffi, the error names the required Node", () => {
     const args = ["engines", "--engines", "./mine.so", ...SMALL];
     const { status, stderr } = runRingbench(args, "--no-experimental-ffi");
-    expect(stderr).toMatch(/ENGINE_UNAVAILABLE: .* has no node:ffi; use Node/);
+    expect(stderr).toMatch(/ENGINE_UNAVAILABLE: .* has no node:ffi; start it without/);
     expect(status).toBe(70);
   });
 

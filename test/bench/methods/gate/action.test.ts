@@ -87,8 +87,19 @@ function createPullRequestEvent(target: string, outdated = target): Event {
   return { EVENT_NAME: "pull_request", REF: "refs/pull/7/merge", SHA, payload };
 }
 
-/** Runs the action's steps in the current state of the checkout. */
-function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, actionDir = ROOT) {
+/**
+ * Runs the action's steps in the current state of the checkout.
+ *
+ * @param nodeScript a shell script that stands in for the Node that the action would download
+ */
+function runAction(
+  event: Event,
+  givenInputs: Readonly<Record<string, string>>,
+  nodeScript = `exec "${process.execPath}" "$@"`,
+) {
+  fs.writeFileSync(path.join(tempDir, "ringbench-node"), `#!/bin/sh\n${nodeScript}\n`, {
+    mode: 0o755,
+  });
   const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
   const github = { event: { repository: { default_branch: "main" }, ...payload } };
   const defaults = Object.entries(action.inputs).map(([name, input]) => {
@@ -112,7 +123,7 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, 
       env: {
         ...process.env,
         GITHUB_ACTIONS: "true",
-        GITHUB_ACTION_PATH: actionDir,
+        GITHUB_ACTION_PATH: ROOT,
         RUNNER_TEMP: tempDir,
         GITHUB_OUTPUT: output,
         GITHUB_STEP_SUMMARY: summary,
@@ -131,21 +142,14 @@ function runAction(event: Event, givenInputs: Readonly<Record<string, string>>, 
 }
 
 test("passes none of its own variables on to the build and the benchmark", () => {
-  const node = path.join(tempDir, "stub", "node_modules", ".bin", "node");
-  fs.mkdirSync(path.dirname(node), { recursive: true });
-  fs.writeFileSync(node, "#!/bin/sh\nenv | cut -d= -f1\n", { mode: 0o755 });
-  const inherited = runAction({}, {}, path.join(tempDir, "stub")).log.split("\n");
+  const inherited = runAction({}, {}, "env | cut -d= -f1").log.split("\n");
   const own = action.runs.steps.flatMap(({ env = {} }) => Object.keys(env));
   expect(inherited).toContain("PATH");
   expect(own.filter((name) => inherited.includes(name))).toEqual([]);
 });
 
 test("builds the drivers that are named, before it measures", () => {
-  const stub = path.join(tempDir, "echo");
-  fs.mkdirSync(`${stub}/node_modules/.bin`, { recursive: true });
-  fs.writeFileSync(`${stub}/node_modules/.bin/node`, '#!/bin/sh\nshift\necho "$@"\n', {
-    mode: 0o755,
-  });
+  const stub = 'shift; echo "$@"';
   const { log } = runAction({}, { drivers: "pebble,fjall" }, stub);
   expect(log).toMatch(/^drivers build pebble,fjall\ngate ab /);
   expect(runAction({}, {}, stub).log).toMatch(/^gate ab /);
@@ -288,11 +292,7 @@ test("rejects the default branch in pull_request_target; a merge group uses its 
 
 /** Runs the action with a Node that prints the arguments of the gate, and returns them. */
 function captureGateArgs(givenInputs: Readonly<Record<string, string>>): string[] {
-  const actionDir = path.join(tempDir, "stub");
-  const node = path.join(actionDir, "node_modules/.bin/node");
-  fs.mkdirSync(path.dirname(node), { recursive: true });
-  fs.writeFileSync(node, `#!/bin/sh\nprintf '%s\\0' "$@"`, { mode: 0o755 });
-  return runAction({}, givenInputs, actionDir).log.split("\0").slice(1, -1);
+  return runAction({}, givenInputs, `printf '%s\\0' "$@"`).log.split("\0").slice(1, -1);
 }
 
 test("passes `benchmark` as one argument, with its files and without --together", () => {
@@ -330,19 +330,21 @@ nightlyTest.each(NPM_VERSIONS)(
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0")) {
       if (file !== "") fs.cpSync(file, path.join(copy, file));
     }
-    const env = await installNpm(npm, `${copy}-npm`, { ...process.env, GITHUB_ACTION_PATH: copy });
-    const { run } = action.runs.steps[0]!;
-    const installed = spawnSync("bash", ["-eo", "pipefail", "-c", run], { env, encoding: "utf8" });
-    expect(installed.status, installed.stderr).toBe(0);
+    const folders = { GITHUB_ACTION_PATH: copy, RUNNER_TEMP: fs.mkdtempSync(`${copy}-temp`) };
+    const env = await installNpm(npm, `${copy}-npm`, { ...process.env, ...folders });
+    for (const { run } of action.runs.steps.slice(0, 2)) {
+      const ended = spawnSync("bash", ["-eo", "pipefail", "-c", run], { env, encoding: "utf8" });
+      expect(ended.status, ended.stderr).toBe(0);
+    }
     const packages = path.join(copy, "node_modules");
     const { devDependencies } = JSON.parse(fs.readFileSync("package.json", "utf8"));
     const unwanted = Object.keys(devDependencies).filter((name) => {
-      return !["node", "@types/node"].includes(name) && fs.existsSync(path.join(packages, name));
+      return name !== "@types/node" && fs.existsSync(path.join(packages, name));
     });
     expect(unwanted).toEqual([]);
     const args = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
     const main = ["bench/cli/main.ts", "engines", "--records", "100", ...args];
-    const node = path.join(packages, ".bin/node");
+    const node = path.join(folders.RUNNER_TEMP, "ringbench-node");
     const measured = spawnSync(node, main, { cwd: copy, encoding: "utf8" });
     expect(measured.stderr).not.toContain("skipping");
     expect(JSON.parse(measured.stdout).rows).toHaveLength(engineNames().length);

@@ -7,10 +7,10 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
-      # This also installs the Node version that runs the scripts.
       - run: npm ci
-      - run: npm test
-      - run: npm run bench
+      # The runner's own Node is too old for ringbench, so npx provides another for these steps.
+      - run: npx --yes --allow-scripts=node -p node@26 npm test
+      - run: npx --yes --allow-scripts=node -p node@26 npm run bench
       - uses: actions/upload-artifact@v7
         with:
           name: report

@@ -9,13 +9,6 @@ build={{build}}
 # `cargo bench` or `vitest bench`, the gate appends a filter to repeat only undecided benchmarks.
 benchmark={{command}}
 
-# npm puts the programs of this package on the PATH, among them its Node. They are taken off again,
-# so that each version is built and measured with the project's own tools.
-PATH=$(printf '%s\n' "$PATH" | tr : '\n' | grep -v '/node_modules/\.bin$' | paste -s -d : -)
-# npm also exports the setting in .npmrc, which must not apply to the project's own packages.
-unset npm_config_omit
-bin=perf-gate/node_modules/.bin
-[ -x "$bin/ringbench" ] || { echo "run npm install in perf-gate first" >&2; exit 64; }
-
-exec "$bin/node" "$bin/ringbench" gate ab --build "$build" --command "$benchmark" \
+{{launcher}}
+ringbench gate ab --build "$build" --command "$benchmark" \
   {{flags}} "$@"

@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.."
 # A command that must run in each version before ringbench builds its driver. `true` does nothing.
 build={{build}}
 
+{{launcher}}
 # With these sizes, even two full rounds end within ten minutes, without the builds.
 ringbench gate ab --build "$build" --metrics opsPerSec,p99 --fail-on regressed --runs 12 "$@" -- \
   engines --engines {{engine}} --benchmarks readrandom,overwrite --records 100000 --time 1s

@@ -12,8 +12,10 @@ jobs:
           fetch-depth: 0
           submodules: recursive
       # {{setup}}
-      - run: npm ci
-        working-directory: perf-gate
+      - {{install}}
       - run: |
+          # ringbench gets a Node of its own, which stays off the PATH of your build.
+          GATE_NODE=$(npx --yes --allow-scripts=node -p node@26 node -p process.execPath)
+          export GATE_NODE
           {{run}}
         working-directory: perf-gate

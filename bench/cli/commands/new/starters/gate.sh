@@ -8,5 +8,6 @@ build={{build}}
 # The module that is measured, relative to the root folder.
 engine={{engine}}
 
+{{launcher}}
 ringbench gate ab --build "$build" --metrics opsPerSec,p99 --fail-on regressed "$@" -- \
   engines --engines "$engine" --benchmarks fillrandom,readrandom --records 20000
