@@ -21,7 +21,7 @@ import { isNestedTooDeeply, ReportError, TOO_DEEP } from "../../../../reports/mo
 import { describeKnownFormat } from "../../../../reports/text/known-formats.ts";
 import { toExternalRunSet } from "../../../addons/tools/external-run-set.ts";
 import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
-import { formatBencherJson, formatBenchmarkActionJson } from "../../../methods/gate/exports.ts";
+import { formatBencherJson, formatBenchmarkActionJson } from "../../../addons/tools/exports.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";

@@ -2,11 +2,11 @@ import { describe, expect, it } from "vitest";
 import {
   formatBencherJson,
   formatBenchmarkActionJson,
-} from "../../../../bench/methods/gate/exports.ts";
+} from "../../../../bench/addons/tools/exports.ts";
 import { getMetric, type RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { BENCHER } from "../../../../reports/addons/tools/bencher.ts";
 import { METRICS } from "../../../../reports/analysis/metrics/metrics.ts";
-import { makeRunSet } from "./run-sets.ts";
+import { makeRunSet } from "../../methods/gate/run-sets.ts";
 
 type Series = readonly [of: string, metricName: string, ...values: number[]];
 
