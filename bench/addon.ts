@@ -3,8 +3,12 @@
 // Every process loads the list (addons.ts), including that of each trial. So the `addon.ts` of an
 // add-on has only data and dynamic imports, and its code is loaded when a user asks for it.
 
+import type { RunSource } from "./cli/commands/gate/run-source.ts";
+import type { ReportReader } from "./cli/commands/report/reader.ts";
 import type { CommandTable } from "./cli/program.ts";
 
 export interface Addon {
   readonly commands?: CommandTable;
+  readonly runSource?: () => Promise<RunSource>;
+  readonly reportReader?: () => Promise<ReportReader>;
 }

@@ -2,6 +2,7 @@
 
 import path from "node:path";
 import type { Command, OptionValues } from "commander";
+import { findHook } from "../addon-hooks.ts";
 import { FILE_KINDS } from "../system/output/file-kinds.ts";
 import { guardOutputs, type Output } from "../system/output/outputs.ts";
 import { getFullCommandName } from "./command-name.ts";
@@ -31,7 +32,8 @@ export async function guardCommandOutputs(
       const { SAVED_COMMAND_KIND: kind } = await import("./flags/saved-command.ts");
       outputs.push({ label, file: given, kind, updates: command.args[0] });
     } else if (role?.type === "summary") {
-      const { SUMMARY_KIND: kind } = await import("../system/output/summary-kind.ts");
+      const { createSummaryKind } = await import("../system/output/summary-kind.ts");
+      const kind = createSummaryKind((await findHook("reportReader"))?.recognizes);
       outputs.push({ label, file: given, kind });
     }
   }

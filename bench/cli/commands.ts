@@ -1,3 +1,4 @@
+import { findHook } from "../addon-hooks.ts";
 import { ADDONS } from "../addons.ts";
 import { COMMAND_GROUPS } from "./command-groups.ts";
 import type { CommandTable } from "./program.ts";
@@ -60,7 +61,11 @@ const CORE_COMMANDS: CommandTable = {
   report: {
     group: COMMAND_GROUPS.share,
     about: "rebuild the report of a result, or compare several results",
-    load: async () => (await import("./commands/report/command.ts")).createReportCommand,
+    load: async () => {
+      const { createReportCommand } = await import("./commands/report/command.ts");
+      const reader = await findHook("reportReader");
+      return (context, done) => createReportCommand(context, done, reader);
+    },
   },
   new: {
     group: COMMAND_GROUPS.develop,
@@ -77,7 +82,11 @@ const CORE_COMMANDS: CommandTable = {
   gate: {
     group: COMMAND_GROUPS.develop,
     about: "detect performance regressions between two versions",
-    load: async () => (await import("./commands/gate/command.ts")).createGateCommand,
+    load: async () => {
+      const { createGateCommand } = await import("./commands/gate/command.ts");
+      const source = await findHook("runSource");
+      return (context, done) => createGateCommand({ ...context, source }, done);
+    },
   },
   cluster: {
     group: COMMAND_GROUPS.cluster,

@@ -3,18 +3,34 @@
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
-import { addFormatFlag, type FormatFlags, parseFormat } from "../../cli/commands/gate/flags.ts";
+import { formatFirstNames, formatRoughly } from "../../../reports/format.ts";
 import { collect } from "../../cli/flags/spec-flags.ts";
+import {
+  type AbTestSetup,
+  createVersionPair,
+  type PreparedAbTest,
+  type ToolBenchmark,
+} from "../../methods/gate/prepare-ab-test.ts";
+import { DECISIVE_RUNS_MIN, type MeasurePair } from "../../methods/gate/round.ts";
+import { findCheckoutRoot } from "../../methods/gate/versions.ts";
 import { parseDuration } from "../../spec/numbers.ts";
 import { UsageError } from "../../system/usage.ts";
-import type { ExternalCommand } from "./command/external-command.ts";
+import {
+  createExternalMeasurer,
+  type ExternalCommand,
+  findCheckoutParent,
+} from "./command/external-command.ts";
+import { settleLabels } from "./command/external-settings.ts";
+import { prepareCommand } from "./command/pair-command.ts";
+import { addFormatFlag, type FormatFlags, parseFormat } from "./read-output.ts";
 
 export interface ExternalFlags extends FormatFlags {
   readonly command?: string;
   readonly resultFile?: string;
-  readonly shared: readonly string[];
+  readonly shared?: readonly string[];
   readonly timeout?: string;
   readonly together?: true;
+  readonly explain?: boolean;
 }
 
 const DEFAULT_TIMEOUT = "60min";
@@ -40,8 +56,8 @@ export function addExternalFlags(command: Command): Command {
 export function parseExternalCommand(
   flags: ExternalFlags,
   args: readonly string[],
-): ExternalCommand | undefined {
-  const { command, format, resultFile, timeout, shared } = flags;
+): ToolBenchmark | undefined {
+  const { command, format, resultFile, timeout, shared = [] } = flags;
   if (command === undefined) {
     const given = {
       "--format": format,
@@ -67,15 +83,68 @@ export function parseExternalCommand(
         "moments in both versions; remove it",
     );
   }
+  if (flags.explain) {
+    throw new UsageError("--explain cannot profile another tool: remove it, or --command");
+  }
   const missing = shared.find((file) => !fs.existsSync(file));
   if (missing !== undefined)
     throw new UsageError(`--shared ${missing} does not exist; name a file or a folder`);
   const timeoutMs = parseDuration("--timeout", timeout ?? DEFAULT_TIMEOUT, { min: 1 });
-  return {
+  const external = {
     command,
     format: parseFormat(flags),
     resultFile,
     timeoutMs,
     shared: shared.map((file) => path.resolve(file)),
+  };
+  return { prepare: (setup) => prepareExternal(external, setup) };
+}
+
+async function prepareExternal(
+  command: ExternalCommand,
+  setup: AbTestSetup,
+): Promise<PreparedAbTest> {
+  const parent = findCheckoutParent(findCheckoutRoot(process.cwd()));
+  const { pair, tempDir } = createVersionPair(parent.dir, setup);
+  const prepared = await prepareCommand(pair, command, tempDir);
+  const measure = createExternalMeasurer({ ...setup, ...prepared });
+  const { base, head } = pair.checkouts;
+  const isUnequal = !parent.isSameDevice && !base.worktree !== !head.worktree;
+  const notes = isUnequal
+    ? [`one version ran in ${parent.dir}, whose file system may have another speed`]
+    : [];
+  notes.push(...pair.notes);
+  const settled = settleLabels(withEstimate(measure, setup));
+  const abTest = { measure: settled, decidesEach: true, notes } as const;
+  if (prepared.doubts.length === 0) return abTest;
+  const shared =
+    `${formatFirstNames(prepared.doubts)}; give each version its own, by a relative path and ` +
+    "--build, or name it with --shared if it is only a tool or data";
+  setup.warn(`the gate cannot pass: both versions may measure ${shared}`);
+  return { ...abTest, doubt: `both versions may have measured ${shared}` };
+}
+
+/** Above this duration, the estimate comes with advice. */
+const LONG_GATE_MS = 30 * 60_000;
+
+/** Wraps `measure` so that it prints the expected duration after the first pair. */
+function withEstimate(measure: MeasurePair, { maxRuns, clock, warn }: AbTestSetup): MeasurePair {
+  let isFirst = true;
+  return async (...args) => {
+    const startNs = clock.now();
+    const pair = await measure(...args);
+    if (!isFirst || pair === undefined) return pair;
+    isFirst = false;
+    const pairMs = (clock.now() - startNs) / 1e6;
+    const [least, most] = [DECISIVE_RUNS_MIN, maxRuns].map((runs) => formatRoughly(runs * pairMs));
+    const count = new Set(pair.head.metrics.map(({ of }) => of)).size;
+    warn(
+      `${count === 1 ? "1 benchmark" : `${count} benchmarks`}; expected duration: ` +
+        `${least === most ? most : `${least} to ${most}`}, and longer if some seem to differ`,
+    );
+    if (maxRuns * pairMs > LONG_GATE_MS) {
+      warn("many short runs decide sooner than a few long ones: measure each for about 0.3 s");
+    }
+    return pair;
   };
 }

@@ -2,4 +2,7 @@
 
 import type { Addon } from "../../addon.ts";
 
-export const TOOLS_ADDON: Addon = {};
+export const TOOLS_ADDON: Addon = {
+  runSource: async () => (await import("./source.ts")).TOOLS_SOURCE,
+  reportReader: async () => (await import("./report.ts")).TOOLS_READER,
+};

@@ -11,7 +11,13 @@ import {
   TIME,
 } from "../../../reports/analysis/metrics/external-metrics.ts";
 import type { Metric } from "../../../reports/analysis/metrics/metrics.ts";
-import { FOUND_READS, getMetric, getOutputFormat, type RunSet, summarizeRuns } from "../../methods/gate/run-set.ts";
+import {
+  FOUND_READS,
+  getMetric,
+  getOutputFormat,
+  type RunSet,
+  summarizeRuns,
+} from "../../methods/gate/run-set.ts";
 
 interface Summary {
   readonly metric: Metric;

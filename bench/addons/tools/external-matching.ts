@@ -13,6 +13,7 @@ import {
 import { removeOperation } from "../../../reports/addons/tools/db-bench.ts";
 import { identifyBenchmarks, removeLabels } from "../../../reports/addons/tools/identity.ts";
 import { findSettings } from "../../../reports/addons/tools/labels.ts";
+import { listUncomparedDetails } from "../../../reports/addons/tools/machine-details.ts";
 import { getInvocation } from "../../../reports/addons/tools/reader.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
@@ -23,12 +24,11 @@ import {
   FOUND_READS,
   getMetric,
   getOutputFormat,
-  isExternalSet,
   type MetricRuns,
   type RunSet,
   summarizeRuns,
 } from "../../methods/gate/run-set.ts";
-import { relabelRunSet } from "./external-run-set.ts";
+import { type ExternalRunSet, relabelRunSet } from "./external-run-set.ts";
 
 /** One benchmark of a set. */
 interface Variant {
@@ -45,8 +45,7 @@ const MEASURE_AGAIN = "measure both the same way, or create the baseline again";
  *
  * @throws GateError GATE_INCOMPARABLE if one output seems to be cut off
  */
-export function alignBase(base: RunSet, head: RunSet): RunSet {
-  if (!isExternalSet(base) || !isExternalSet(head)) return base;
+export function alignBase(base: ExternalRunSet, head: RunSet): ExternalRunSet {
   const before = groupVariants(base);
   const after = groupVariants(head);
   const matched = [...before].flatMap(([name, variants]) =>
@@ -58,10 +57,25 @@ export function alignBase(base: RunSet, head: RunSet): RunSet {
     ...describeUnrecordedKeys(unrecorded, "base", "head"),
     ...describeUnrecordedKeys(listUnrecordedKeys(after, before), "head", "base"),
   ];
-  const aligned = { ...base, metrics: matched, assumptions };
+  const aligned = { ...alignMachine(base, head), metrics: matched, assumptions };
   checkNotCutOff(aligned, head);
   if (getOutputFormat(head) === "ycsb" && unrecorded.has("mix")) return markOldYcsb(aligned, head);
   return getOutputFormat(head) === "db_bench" ? markOldDbBench(aligned, head, unrecorded) : aligned;
+}
+
+/** A detail that only one side records cannot differ, so base takes it as head has it. */
+function alignMachine(base: RunSet, head: RunSet): RunSet {
+  const details = listUncomparedDetails(base.machine, head.machine);
+  if (details.length === 0) return base;
+  const entries = [
+    ...Object.entries(base.machine).filter(([key]) => !details.includes(key)),
+    ...Object.entries(head.machine).filter(([key]) => details.includes(key)),
+  ];
+  const warning =
+    `only one version records these conditions: ${details.join(", ")}; if it is a baseline of ` +
+    "an earlier release, create it again";
+  const warnings = [...(base.warnings ?? []), warning];
+  return { ...base, machine: Object.fromEntries(entries), warnings };
 }
 
 type VariantsByName = ReadonlyMap<string, readonly Variant[]>;
@@ -233,8 +247,7 @@ function findsNothing(variant: Variant): boolean {
 }
 
 /** Names the benchmarks of several outputs as if these were one, so that they can be merged. */
-export function alignOutputs(given: readonly RunSet[]): readonly RunSet[] {
-  if (!given.every(isExternalSet)) return given;
+export function alignOutputs(given: readonly ExternalRunSet[]): readonly RunSet[] {
   // Each process gets a number that no other output has.
   const labelled = given.flatMap(({ output }, index) =>
     (output?.labelledRuns ?? []).map((run) => {

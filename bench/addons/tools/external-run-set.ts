@@ -21,25 +21,17 @@ import {
   FOUND_READS,
   findWorst,
   getMetric,
-  getOutputFormat,
   listMetrics,
   type MetricRuns,
   type RunSet,
   summarizeRuns,
 } from "../../methods/gate/run-set.ts";
 
-export function describeSource(set: RunSet): string {
-  const format = getOutputFormat(set);
-  return format === undefined ? "a result of ringbench" : `output in the format ${format}`;
-}
-
-/** No format records the benchmarks that were meant to run, so only the user can tell. */
-export function describeHiddenCrash(set: RunSet): string {
-  const hint =
-    getOutputFormat(set) === "jmh"
-      ? "run JMH with -foe true, since it otherwise omits a benchmark that throws"
-      : "check that the command does not hide a failure";
-  return `a crash looks the same as a removal; ${hint}`;
+export interface ExternalRunSet extends RunSet {
+  /** The assumptions about the conditions, one per line. Not stored in baselines. */
+  readonly assumptions?: readonly string[];
+  /** The output, if it has labels. Not stored in baselines. */
+  readonly output?: ExternalOutput;
 }
 
 /**
@@ -49,7 +41,7 @@ export function describeHiddenCrash(set: RunSet): string {
 export function toExternalRunSet(
   output: ExternalOutput,
   metadata: Pick<RunSet, "title" | "startedAt">,
-): RunSet {
+): ExternalRunSet {
   const { runs, format, machine = {}, lacksTrailer, labelledRuns } = output;
   const { unreadParts, excludedParts } = output;
   const addTitle = (part: string) => `${metadata.title} ${part}`;
@@ -89,11 +81,11 @@ function describeThreadAssumptions({ format, runs }: ExternalOutput): string[] {
  * @param first see `applySettings`
  */
 export function relabelRunSet(
-  set: RunSet,
+  set: ExternalRunSet,
   settings: SettingKeys,
   evidence: readonly ExternalRun[],
   first?: readonly ExternalRun[],
-): RunSet {
+): ExternalRunSet {
   if (set.output === undefined) return set;
   const { labelledRuns = [], ...output } = set.output;
   const runs = identifyRuns(applySettings(labelledRuns, settings, first));
@@ -112,7 +104,7 @@ export function listPlainRuns({ runs, labelledRuns }: ExternalOutput): readonly 
 export const UNCERTAIN_PREFIX = "uncertain ";
 
 /** Adds the labels that may be settings to the conditions, so that a history sees them change. */
-export function addUncertainLabels<T extends RunSet>(set: T): T {
+export function addUncertainLabels(set: ExternalRunSet): RunSet {
   const { runs = [], labelledRuns = [] } = set.output ?? {};
   const settings = findSettings(labelledRuns);
   const variants = Map.groupBy(labelledRuns, (_, index) => runs[index]!.name);

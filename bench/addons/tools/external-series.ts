@@ -9,11 +9,6 @@ import { redactName } from "../../../reports/redaction/tool-output.ts";
 import type { StoredMetric } from "../../methods/gate/history/run-history.ts";
 import { FOUND_READS, isExternalConfiguration } from "../../methods/gate/run-set.ts";
 
-export interface AlignedMetric extends StoredMetric {
-  /** Why earlier results of the benchmark are not in its series, which cannot pass if short. */
-  readonly gap?: string;
-}
-
 interface Series {
   /** The conditions of the first metric, whose name and conditions all others receive. */
   readonly conditions: readonly string[];
@@ -45,7 +40,7 @@ export function alignMachines(metrics: readonly StoredMetric[]): StoredMetric[] 
 }
 
 /** Gives equal subjects and conditions to the metrics of one variant, and keeps their order. */
-export function alignHistory(metrics: readonly StoredMetric[]): AlignedMetric[] {
+export function alignHistory(metrics: readonly StoredMetric[]): StoredMetric[] {
   const external = metrics.filter(({ configuration }) =>
     isExternalConfiguration(JSON.parse(configuration)),
   );
@@ -58,7 +53,7 @@ export function alignHistory(metrics: readonly StoredMetric[]): AlignedMetric[] 
     return isPart ? toKey(metric, removeOperation(name)) : "";
   };
   const parentKeys = new Set([...families.values()].map(([first]) => getParentKey(first!)));
-  const aligned = new Map<StoredMetric, AlignedMetric>();
+  const aligned = new Map<StoredMetric, StoredMetric>();
   for (const [key, family] of families) {
     const wasPooled = families.get(getParentKey(family[0]!))?.some(isFromHistogram);
     // Pooled percentiles keep a series of their own, where new results do not appear to lack them.

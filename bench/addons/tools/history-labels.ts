@@ -20,6 +20,11 @@ import type { StoredMetric } from "../../methods/gate/history/run-history.ts";
 import { isExternalConfiguration } from "../../methods/gate/run-set.ts";
 import { UNCERTAIN_PREFIX } from "./external-run-set.ts";
 
+interface LabelledMetric extends StoredMetric {
+  /** The stored conditions and labels by key. */
+  readonly labels?: ReadonlyMap<string, string>;
+}
+
 /** The readers derive these themselves, so they are no logs however often they change. */
 const DERIVED = /^(?:threads|length|(?:timing|rates) of threads): /;
 
@@ -61,7 +66,7 @@ export interface LabelChange {
 }
 
 /** Lists the labels that have several values in a series, from the result with index `first` on. */
-export function listLabelChanges(series: readonly StoredMetric[], first: number): LabelChange[] {
+export function listLabelChanges(series: readonly LabelledMetric[], first: number): LabelChange[] {
   const keys = new Set(series.flatMap(({ labels }) => [...(labels?.keys() ?? [])]));
   return [...keys].flatMap((key) => {
     const values = series.map(({ labels }) => labels?.get(key));
@@ -72,7 +77,7 @@ export function listLabelChanges(series: readonly StoredMetric[], first: number)
   });
 }
 
-function separateLabels(metric: StoredMetric): StoredMetric {
+function separateLabels(metric: StoredMetric): LabelledMetric {
   if (!isExternalConfiguration(JSON.parse(metric.configuration))) return metric;
   const all = listConditions(metric);
   const isUncertain = (text: string) => text.startsWith(UNCERTAIN_PREFIX);

@@ -7,50 +7,62 @@ import type { Command } from "commander";
 import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { formatExternalCsv } from "../../../reports/addons/tools/external-csv.ts";
 import { renderExternalPage } from "../../../reports/addons/tools/external-page.ts";
-import { type Format, readExternalOutput } from "../../../reports/addons/tools/formats.ts";
+import { readExternalOutput } from "../../../reports/addons/tools/formats.ts";
 import { type OutputSummary, summarizeOutput } from "../../../reports/addons/tools/summary.ts";
 import type { ExternalPaths } from "../../../reports/model/commands/written-files.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { describeKnownFormat } from "../../../reports/text/known-formats.ts";
 import { guardCommandOutputs } from "../../cli/command-outputs.ts";
+import type { ReportReader } from "../../cli/commands/report/reader.ts";
 import { checkFolder } from "../../system/folders.ts";
 import { FILE_KINDS } from "../../system/output/file-kinds.ts";
 import { redactDocument } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
+import { addFormatFlag, type FormatFlags, readIfExternal } from "./read-output.ts";
 
-/**
- * Returns undefined if the text is to be read as a result of ringbench. That includes a damaged
- * result, whose own error is more useful than that of a reader.
- */
-export function summarizeIfExternal(
-  text: string,
-  file: string,
-  format: Format | undefined,
-): OutputSummary | undefined {
-  if (text.trimStart().startsWith("{") && /"schemaVersion"\s*:/.test(text)) return undefined;
-  try {
-    const output = readExternalOutput(text, file, format);
-    return output && summarizeOutput(output, file);
-  } catch (error) {
-    // A format that is not read is a wrong file, and not a failed run.
-    const isUnread = error instanceof ReportError && describeKnownFormat(text, "results");
-    throw isUnread ? new UsageError(error.message) : error;
-  }
-}
+export const TOOLS_READER: ReportReader = {
+  addFlags: addFormatFlag,
+  recognizes: isBenchmarkOutput,
+  async prepare(all, command) {
+    const flags = command.opts<FormatFlags & { out?: string; claims?: string }>();
+    const found = all.flatMap((input) => {
+      // A folder always holds a result of ringbench.
+      const output = input.given === input.file && readIfExternal(input.text, input.file, flags);
+      return output ? { input, summary: summarizeOutput(output, input.file) } : [];
+    });
+    if (found.length === 0) return undefined;
+    const summaries = found.map(({ summary }) => summary);
+    const { source, tool } = summaries[0]!;
+    if (found.length === all.length && flags.claims !== undefined) {
+      throw new UsageError(
+        `--claims requires a result of ringbench, but ${source} is output of ${tool}; ` +
+          "remove --claims, or add a result",
+      );
+    }
+    const paths = await chooseExternalPaths(command, flags.out, all[0]!.file);
+    return {
+      inputs: found.map(({ input }) => input),
+      write(warn) {
+        writeExternalReport(paths, summaries);
+        for (const note of summaries.flatMap(({ notes }) => notes)) warn(note);
+        return paths;
+      },
+    };
+  },
+};
 
 /**
  * Without `--out`, the files are named after the only input, because its folder may hold the output
  * of other runs. Rejects with UsageError if one of them cannot be written.
  */
-export async function chooseExternalPaths(
+async function chooseExternalPaths(
   command: Command,
   out: string | undefined,
-  inputs: readonly string[],
+  input: string,
 ): Promise<ExternalPaths> {
-  const stem = out === undefined ? `${inputs[0]}.report` : path.join(out, "external");
+  const stem = out === undefined ? `${input}.report` : path.join(out, "external");
   if (out === undefined) {
-    if (!fs.lstatSync(inputs[0]!).isFile()) {
-      throw new UsageError(`${inputs[0]} is not a regular file, so its report requires --out DIR`);
+    if (!fs.lstatSync(input).isFile()) {
+      throw new UsageError(`${input} is not a regular file, so its report requires --out DIR`);
     }
     checkFolder("the default of --out,", path.dirname(stem));
   }
@@ -64,7 +76,7 @@ export async function chooseExternalPaths(
   return { externalHtml: `${stem}.html`, externalCsv: `${stem}.csv` };
 }
 
-export function writeExternalReport(
+function writeExternalReport(
   { externalHtml, externalCsv }: ExternalPaths,
   all: readonly OutputSummary[],
 ): void {
@@ -74,4 +86,14 @@ export function writeExternalReport(
   fs.mkdirSync(path.dirname(externalHtml), { recursive: true });
   saveDerivedFile(externalHtml, renderExternalPage(summaries));
   saveDerivedFile(externalCsv, formatExternalCsv(summaries));
+}
+
+function isBenchmarkOutput(text: string): boolean {
+  try {
+    return readExternalOutput(text, "the file") !== undefined;
+  } catch (error) {
+    // The output is damaged, or has a well-known format that ringbench does not read.
+    if (error instanceof ReportError) return true;
+    throw error;
+  }
 }

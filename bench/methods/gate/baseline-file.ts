@@ -33,7 +33,8 @@ export function isBaseline(value: unknown): boolean {
  * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
 export function formatBaseline(set: RunSet): string {
-  const { metrics, assumptions: _, output: __, warnings: ___, ...metadata } = set;
+  const { metrics, title, startedAt, commit, machine, configuration, gate, adapters } = set;
+  const metadata = { title, startedAt, commit, machine, configuration, gate, adapters };
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
     const list = (isSpeedGroup: boolean) => {
@@ -68,7 +69,9 @@ export function formatBaseline(set: RunSet): string {
     kind: BASELINE_KIND,
     baselineVersion: BASELINE_VERSION,
     ...metadata,
+    lacksTrailer: set.lacksTrailer,
     leftOut: set.leftOut.map(({ text }) => text),
+    unreadParts: set.unreadParts,
     latencyUnit: "ns",
   };
   const lines = groups.map((group) => `    ${JSON.stringify(group)}`);

@@ -2,7 +2,6 @@
 //
 // A run set is read from a result or from a baseline file, which stores only this data.
 
-import type { ExternalOutput } from "../../../reports/addons/tools/formats.ts";
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
 import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
@@ -77,12 +76,8 @@ export interface RunSet {
   readonly adapters?: AdapterRevisions | undefined;
   readonly leftOut: readonly ExcludedRun[];
   readonly metrics: readonly MetricRuns[];
-  /** The assumptions about the conditions, one per line. Not stored in baselines. */
-  readonly assumptions?: readonly string[];
   /** The notes that every evaluation of these runs must show. Baselines do not store them. */
   readonly warnings?: readonly string[];
-  /** The output of another tool, if it has labels. Not stored in baselines. */
-  readonly output?: ExternalOutput;
 }
 
 /** This setting marks a set as external, also in baselines and histories. */
@@ -99,6 +94,26 @@ export function isExternalSet({ configuration }: RunSet): boolean {
 /** Returns undefined for a result of ringbench. */
 export function getOutputFormat({ configuration }: RunSet): string | undefined {
   return configuration[FORMAT_SETTING];
+}
+
+export function describeSource(set: RunSet): string {
+  const format = getOutputFormat(set);
+  return format === undefined ? "a result of ringbench" : `output in the format ${format}`;
+}
+
+/**
+ * Returns `source` for the runs of another tool, and undefined for those of ringbench.
+ *
+ * @throws GateError GATE_INCOMPARABLE if the source is needed, and no add-on provides it
+ */
+export function findSource<T>(configuration: RunSet["configuration"], source: T | undefined) {
+  if (!isExternalConfiguration(configuration)) return undefined;
+  if (source !== undefined) return source;
+  throw new GateError(
+    "GATE_INCOMPARABLE",
+    `runs in the format ${configuration[FORMAT_SETTING]} need the add-on for other tools; use a ` +
+      "ringbench that has it",
+  );
 }
 
 /** One metric of one store and benchmark, over all its runs. */

@@ -4,8 +4,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { readExternalOutput } from "../../../reports/addons/tools/formats.ts";
-import { ReportError } from "../../../reports/model/document.ts";
 import type { FileKind } from "./file-kinds.ts";
 import { isSameFile } from "./outputs.ts";
 
@@ -23,21 +21,24 @@ const MARKUP_LINE = /^(?:#{1,6}|[-*>]|\d+\.) .*|^\|.*/gm;
 const TRACE_LINE = /^(?:get|set|put|del|delete|read|write|insert|update|scan) \S+(?: \S+)?$/i;
 const WORD = /^["'(]?\p{L}[\p{L}'’-]*["')]?[.,:;!?]*$/u;
 
-export const SUMMARY_KIND: FileKind = {
-  name: "Markdown, or prose in a .txt or .log file",
-  matches(start, file) {
-    const stepSummary = process.env.GITHUB_STEP_SUMMARY;
-    if (stepSummary && isSameFile(file, stepSummary)) return true;
-    const name = path.basename(fs.realpathSync(file));
-    if (start.includes("\0")) return false;
-    // The text before our first summary decides, so a file that was accepted once stays accepted.
-    const text = start.split(OWN_HEADING, 1)[0]!.replace(COMMENT_LINE, "").trimStart();
-    if (text === "" || MARKDOWN_NAME.test(name)) return true;
-    const body = text.replace(FENCED_CODE, "").replace(MARKUP_LINE, "");
-    if (TEXT_NAME.test(name)) return isProse(body) && !isBenchmarkOutput(text);
-    return NEUTRAL_NAME.test(name) && /^(?:#{1,6} |\|)/.test(text) && hasOnlySentences(body);
-  },
-};
+/** @param isBenchmarkOutput whether a text comes from another tool, and only looks like prose */
+export function createSummaryKind(isBenchmarkOutput?: (text: string) => boolean): FileKind {
+  return {
+    name: "Markdown, or prose in a .txt or .log file",
+    matches(start, file) {
+      const stepSummary = process.env.GITHUB_STEP_SUMMARY;
+      if (stepSummary && isSameFile(file, stepSummary)) return true;
+      const name = path.basename(fs.realpathSync(file));
+      if (start.includes("\0")) return false;
+      // The text before our first summary decides, so a file that was accepted once stays accepted.
+      const text = start.split(OWN_HEADING, 1)[0]!.replace(COMMENT_LINE, "").trimStart();
+      if (text === "" || MARKDOWN_NAME.test(name)) return true;
+      const body = text.replace(FENCED_CODE, "").replace(MARKUP_LINE, "");
+      if (TEXT_NAME.test(name)) return isProse(body) && !isBenchmarkOutput?.(text);
+      return NEUTRAL_NAME.test(name) && /^(?:#{1,6} |\|)/.test(text) && hasOnlySentences(body);
+    },
+  };
+}
 
 function hasOnlySentences(text: string): boolean {
   return splitText(text, /\n\s*\n/).every((part) => isProse(part) && /\S[.!?:]$/.test(part));
@@ -56,14 +57,4 @@ function isProse(text: string): boolean {
 
 function splitText(text: string, separator: RegExp): string[] {
   return text.split(separator).flatMap((part) => part.trim() || []);
-}
-
-function isBenchmarkOutput(text: string): boolean {
-  try {
-    return readExternalOutput(text, "the file") !== undefined;
-  } catch (error) {
-    // The output is damaged, or has a well-known format that ringbench does not read.
-    if (error instanceof ReportError) return true;
-    throw error;
-  }
 }

@@ -7,10 +7,9 @@
 import { identifyRuns } from "../../../../reports/addons/tools/identity.ts";
 import { applySettings, findRepeatedSettings } from "../../../../reports/addons/tools/labels.ts";
 import { DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "../../../methods/gate/round.ts";
-import type { RunSet } from "../../../methods/gate/run-set.ts";
-import { listPlainRuns, relabelRunSet } from "../external-run-set.ts";
+import { type ExternalRunSet, listPlainRuns, relabelRunSet } from "../external-run-set.ts";
 
-type Pair = Readonly<Record<Side, RunSet>>;
+type Pair = Readonly<Record<Side, ExternalRunSet>>;
 const SIDES = ["base", "head"] as const;
 
 /** @param measure knows the benchmarks by the names that `listPlainRuns` gives them */
@@ -20,7 +19,8 @@ export function settleLabels(measure: MeasurePair): MeasurePair {
   return async (order, step, undecided) => {
     while (decision === undefined) {
       const sides = ahead.length % 2 === 0 ? order : ([order[1], order[0]] as const);
-      const pair = await measure(sides, { ...step, runs: step.runs + ahead.length });
+      const next = { ...step, runs: step.runs + ahead.length };
+      const pair: Pair | undefined = await measure(sides, next);
       if (pair === undefined) return undefined;
       ahead.push(pair);
       const hasLabels = SIDES.some((side) => pair[side].output !== undefined);
@@ -45,7 +45,7 @@ function decideLabels(pairs: readonly Pair[]) {
       plainNames.set(named[position]!.name, name);
     }
   }
-  const relabel = (set: RunSet, index: number) => {
+  const relabel = (set: ExternalRunSet, index: number) => {
     const outputs = versions[index]!;
     return relabelRunSet(set, settings[index]!, outputs.flat(), outputs[0]);
   };

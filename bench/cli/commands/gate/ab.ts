@@ -9,11 +9,6 @@ import {
   explainEvaluation,
 } from "../../../addons/explain/gate/ab-explanation.ts";
 import { formatExplanationText } from "../../../addons/explain/gate/format.ts";
-import {
-  addExternalFlags,
-  type ExternalFlags,
-  parseExternalCommand,
-} from "../../../addons/tools/ab-external.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts";
 import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
@@ -31,7 +26,6 @@ import { formatEstimate, sortByImportance } from "../../../methods/gate/verdict/
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -51,6 +45,7 @@ import {
   resolveMeasuredArgs,
   writeGithubVerdict,
 } from "./flags.ts";
+import type { GateContext } from "./run-source.ts";
 
 const EXAMPLE = `
 Examples:
@@ -67,10 +62,11 @@ The command after --, or --command, runs in both versions, each time in a new pr
 ${DEFAULT_GATE_ARGS.join(" ")}.
 Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
-interface AbFlags extends RulesFlags, OutputFlags, ExternalFlags {
+interface AbFlags extends RulesFlags, OutputFlags {
   readonly base?: string;
   readonly head: string;
   readonly runs: string;
+  readonly together?: true;
   readonly bisect?: true;
   readonly explain?: boolean;
   readonly build?: string;
@@ -78,7 +74,7 @@ interface AbFlags extends RulesFlags, OutputFlags, ExternalFlags {
   readonly headEnv: string[];
 }
 
-export function createGateAbCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateAbCommand(context: GateContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
     .argument("[command...]", "after --: engines or run, with its flags")
@@ -118,18 +114,16 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
     .option("--explain", "profile both versions even without a regression, or with --bisect")
     .option("--no-explain", "do not profile the versions to find the cause of a regression")
     .option("--save <file>", "save the command as an experiment file");
-  return addGateOutputFlags(addGateRuleFlags(addExternalFlags(command)))
+  context.source?.addFlags(command);
+  return addGateOutputFlags(addGateRuleFlags(command))
     .addHelpText("after", EXAMPLE)
     .action(async (given: string[], flags: AbFlags, command: Command) => {
-      const benchmark = parseExternalCommand(flags, given) ?? {
+      const benchmark = context.source?.parseBenchmark(flags, given) ?? {
         args: await resolveMeasuredArgs(context, given),
       };
-      if (flags.explain && !("args" in benchmark)) {
-        throw new UsageError("--explain cannot profile another tool: remove it, or --command");
-      }
       if (flags.bisect) checkBisectBase(flags.base);
       checkFailOn(flags);
-      const testFlags = parseAbTestFlags(flags);
+      const testFlags = parseAbTestFlags(context, flags);
       await saveCommand(context, command);
       try {
         done(
@@ -145,7 +139,7 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
 }
 
 async function provideDrivers(
-  context: CliContext,
+  context: GateContext,
   benchmark: Benchmark,
   { base, head }: ReturnType<typeof parseAbTestFlags>["env"],
 ): Promise<void> {
@@ -167,7 +161,7 @@ async function sizeBenchmark(given: Benchmark, settings: GateEvaluationOptions) 
 }
 
 async function compareVersions(
-  context: CliContext,
+  context: GateContext,
   given: Benchmark,
   flags: AbFlags,
   { maxRuns, env, evaluationSettings }: ReturnType<typeof parseAbTestFlags>,
@@ -238,7 +232,7 @@ interface ReportOptions extends Pick<GateAbDocument, "base"> {
 
 /** Reports the verdict before the slow explanation, unless both belong to one JSON document. */
 async function report(
-  context: CliContext,
+  context: GateContext,
   evaluation: GateEvaluation,
   flags: AbFlags,
   { base, explain }: ReportOptions,
@@ -252,13 +246,13 @@ async function report(
   return exit;
 }
 
-function parseAbTestFlags(flags: AbFlags) {
+function parseAbTestFlags(context: GateContext, flags: AbFlags) {
   const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
   const env = {
     base: parseEnv("--base-env", flags.baseEnv),
     head: parseEnv("--head-env", flags.headEnv),
   };
-  return { maxRuns, env, evaluationSettings: parseEvaluationOptions(flags) };
+  return { maxRuns, env, evaluationSettings: parseEvaluationOptions(context, flags) };
 }
 
 function parseEnv(flag: string, pairs: readonly string[]): Record<string, string> {

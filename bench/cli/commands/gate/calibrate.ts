@@ -6,7 +6,12 @@ import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/commands/gate.ts";
 import { formatPlainTable } from "../../../../reports/text/layout/table.ts";
 import { redactRunSet } from "../../../methods/gate/redact-run-set.ts";
-import { formatGateValue, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
+import {
+  findSource,
+  formatGateValue,
+  mergeRuns,
+  type RunSet,
+} from "../../../methods/gate/run-set.ts";
 import {
   CALIBRATION_RUNS_MIN,
   type Calibration,
@@ -17,7 +22,6 @@ import { selectGateMetrics } from "../../../methods/gate/verdict/selection.ts";
 import { findRingbenchEntry, measureRun } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
@@ -28,6 +32,7 @@ import {
   readRunSet,
   resolveMeasuredArgs,
 } from "./flags.ts";
+import type { GateContext } from "./run-source.ts";
 
 const EXAMPLE = `
 Examples:
@@ -45,7 +50,7 @@ interface CalibrateFlags extends RulesFlags {
 }
 
 export function createGateCalibrateCommand(
-  context: CliContext,
+  context: GateContext,
   done: (exit: Exit) => void,
 ): Command {
   const command = new Command("calibrate")
@@ -63,8 +68,10 @@ export function createGateCalibrateCommand(
         done(Exit.interrupted);
         return;
       }
-      const { rules, wanted } = parseEvaluationOptions(flags);
-      const { pairs, notes } = selectGateMetrics(set, set, wanted);
+      const { rules, wanted } = parseEvaluationOptions(context, flags);
+      const { pairs, notes } =
+        findSource(set.configuration, context.source)?.select(set, set, wanted) ??
+        selectGateMetrics(set, set, wanted);
       for (const note of notes) context.warn(note);
       const problem = explainUnusableRuns(pairs);
       if (problem !== undefined) {
@@ -82,7 +89,7 @@ export function createGateCalibrateCommand(
 }
 
 async function collectRuns(
-  context: CliContext,
+  context: GateContext,
   args: readonly string[],
   flags: CalibrateFlags,
 ): Promise<RunSet | undefined> {
@@ -91,7 +98,7 @@ async function collectRuns(
       throw new UsageError(
         "--result cannot be combined with a command to measure: remove one of them",
       );
-    return redactRunSet(readRunSet(flags.result));
+    return redactRunSet(readRunSet(context, flags.result, flags));
   }
   const command = await resolveMeasuredArgs(context, args);
   const count = parseCount("--runs", flags.runs, { min: CALIBRATION_RUNS_MIN, max: 10_000 });

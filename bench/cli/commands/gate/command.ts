@@ -1,32 +1,32 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
 import { Command } from "commander";
-import { alignOutputs } from "../../../addons/tools/external-matching.ts";
-import { describeSource } from "../../../addons/tools/external-run-set.ts";
 import { formatBaseline } from "../../../methods/gate/baseline-file.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { redactRunSet, redactRunSets } from "../../../methods/gate/redact-run-set.ts";
-import { isExternalSet, mergeRuns, type RunSet } from "../../../methods/gate/run-set.ts";
+import {
+  describeSource,
+  findSource,
+  mergeRuns,
+  type RunSet,
+} from "../../../methods/gate/run-set.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
 import { createGateAbCommand } from "./ab.ts";
 import { createGateCalibrateCommand } from "./calibrate.ts";
 import {
-  addFormatFlag,
   addGateOutputFlags,
   addGateRuleFlags,
   checkFailOn,
-  type FormatFlags,
   type OutputFlags,
   parseEvaluationOptions,
-  parseFormat,
   type RulesFlags,
   readRunSet,
   reportErrors,
   reportGateEvaluation,
 } from "./flags.ts";
 import { createGateHistoryCommand } from "./history.ts";
+import type { GateContext } from "./run-source.ts";
 
 const EXAMPLE = `
 Examples:
@@ -46,11 +46,7 @@ const NOT_INTERLEAVED_NOTE =
   "base and head were not measured in alternation, so a difference may come from the machine; " +
   "gate ab alternates them, and is more reliable";
 
-const ONE_PROCESS_NOTE =
-  "one process is one run, however many results it prints; run the tool about ten times, and " +
-  "append each output to the file";
-
-export function createGateCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateCommand(context: GateContext, done: (exit: Exit) => void): Command {
   const gate = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
   gate.addCommand(createCompareCommand(context, done));
   gate.addCommand(createGateAbCommand(context, done));
@@ -60,35 +56,31 @@ export function createGateCommand(context: CliContext, done: (exit: Exit) => voi
   return gate;
 }
 
-function createCompareCommand(context: CliContext, done: (exit: Exit) => void): Command {
+function createCompareCommand(context: GateContext, done: (exit: Exit) => void): Command {
   const command = new Command("compare")
     .description("compare two sets of runs: results, baselines, or the output of another tool")
     .argument("<base>", "old version: a result.json, its folder, a baseline, or saved output")
     .argument("[head]", "new version; if omitted, only the limits in --metrics are checked");
-  return addGateOutputFlags(addGateRuleFlags(addFormatFlag(command))).action(
-    async (
-      base: string,
-      head: string | undefined,
-      flags: RulesFlags & OutputFlags & FormatFlags,
-    ) => {
+  context.source?.addFlags(command);
+  return addGateOutputFlags(addGateRuleFlags(command)).action(
+    async (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
       checkFailOn(flags);
-      const options = parseEvaluationOptions(flags);
+      const options = parseEvaluationOptions(context, flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
         throw new UsageError(
           'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
         );
       }
-      const format = parseFormat(flags);
       const evaluation = await reportErrors(flags, () => {
-        const before = readRunSet(base, format);
-        const after = head === undefined ? before : readRunSet(head, format);
+        const before = readRunSet(context, base, flags);
+        const after = head === undefined ? before : readRunSet(context, head, flags);
         return evaluateRunSets(...redactRunSets(before, after), options);
       });
       const hasNoBase = head === undefined;
       const needsRuns = evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
-      const advice = isExternalSet(evaluation.head)
-        ? ONE_PROCESS_NOTE
-        : "--repeat adds runs to a result";
+      const advice =
+        findSource(evaluation.head.configuration, context.source)?.moreRunsAdvice ??
+        "--repeat adds runs to a result";
       const notes = [
         ...evaluation.notes,
         ...(needsRuns ? [advice] : []),
@@ -99,15 +91,17 @@ function createCompareCommand(context: CliContext, done: (exit: Exit) => void): 
   );
 }
 
-function createBaselineCommand(context: CliContext): Command {
-  return addFormatFlag(new Command("baseline"))
+function createBaselineCommand(context: GateContext): Command {
+  const command = new Command("baseline");
+  context.source?.addFlags(command);
+  return command
     .description("condense results into a baseline that is small enough to commit, and print it")
     .argument(
       "<result...>",
       "a result.json, its folder, or another tool's output; with several, each counts as one run",
     )
-    .action((given: string[], flags: FormatFlags) => {
-      const sets = given.map((file) => redactRunSet(readRunSet(file, parseFormat(flags))));
+    .action((given: string[], flags: object) => {
+      const sets = given.map((file) => redactRunSet(readRunSet(context, file, flags)));
       if (new Set(sets.map(describeSource)).size > 1) {
         const sources = [...new Set(sets.map(describeSource))].join(" and ");
         throw new UsageError(`cannot join ${sources}; create a baseline for each`);
@@ -122,7 +116,9 @@ function createBaselineCommand(context: CliContext): Command {
       for (const { warnings = [], unreadParts = [] } of sets) {
         for (const line of [...warnings, ...unreadParts]) context.warn(line);
       }
-      context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(alignOutputs(sets))));
+      const source = findSource(sets[0]!.configuration, context.source);
+      const joined = sets.length === 1 ? sets[0]! : mergeRuns(source?.join(sets) ?? sets);
+      context.out(formatBaseline(joined));
     });
 }
 

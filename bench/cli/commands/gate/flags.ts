@@ -1,16 +1,10 @@
 // Code shared by the `ringbench gate` commands: common flags, reading run sets, and printing
 // verdicts.
 
-import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import {
-  FORMATS,
-  type Format,
-  readExternalOutput,
-} from "../../../../reports/addons/tools/formats.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import type {
   GateAbDocument,
@@ -18,10 +12,7 @@ import type {
   GateVerdict,
 } from "../../../../reports/model/commands/gate.ts";
 import { isNestedTooDeeply, ReportError, TOO_DEEP } from "../../../../reports/model/document.ts";
-import { describeKnownFormat } from "../../../../reports/text/known-formats.ts";
-import { toExternalRunSet } from "../../../addons/tools/external-run-set.ts";
 import { isBaseline, parseBaseline } from "../../../methods/gate/baseline-file.ts";
-import { formatBencherJson, formatBenchmarkActionJson } from "../../../addons/tools/exports.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";
@@ -48,6 +39,7 @@ import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
+import type { GateContext } from "./run-source.ts";
 
 const CREATE_RESULT_ADVICE =
   "create a result with `ringbench engines --repeat 10 --json`, or `ringbench run`";
@@ -95,7 +87,10 @@ export function addGateRuleFlags(command: Command): Command {
     .option("--allow-different", "allow results from different machines or settings");
 }
 
-export function parseEvaluationOptions(flags: RulesFlags): GateEvaluationOptions {
+export function parseEvaluationOptions(
+  { source }: GateContext,
+  flags: RulesFlags,
+): GateEvaluationOptions {
   const { metrics } = flags;
   const wanted =
     metrics === undefined ? undefined : parseMetrics(parseList("--metrics", metrics), "--metrics");
@@ -106,21 +101,9 @@ export function parseEvaluationOptions(flags: RulesFlags): GateEvaluationOptions
         parseNumber("--min-change", flags.minChange.replace(/\s*%$/, ""), { min: 0 }) / 100,
     },
     wanted,
+    matcher: source,
     allowDifferent: flags.allowDifferent === true,
   };
-}
-
-export interface FormatFlags {
-  readonly format?: string;
-}
-
-export function addFormatFlag(command: Command): Command {
-  const description = `format of another tool's output: ${FORMATS.join(", ")}`;
-  return command.option("--format <name>", `${description} (default: recognised)`);
-}
-
-export function parseFormat({ format }: FormatFlags): Format | undefined {
-  return format === undefined ? undefined : parseChoice("format", format, FORMATS);
 }
 
 /**
@@ -129,7 +112,7 @@ export function parseFormat({ format }: FormatFlags): Format | undefined {
  * @throws UsageError when the file is not a result
  * @throws GateError for a result with corrupt values or unexpected units
  */
-export function readRunSet(given: string, format?: Format): RunSet {
+export function readRunSet({ source }: GateContext, given: string, flags: object): RunSet {
   if (!fs.existsSync(given))
     throw new UsageError(`${given} does not exist: ${CREATE_RESULT_ADVICE}`);
   const file = resolveResultFile(given);
@@ -142,37 +125,14 @@ export function readRunSet(given: string, format?: Format): RunSet {
     const value = tryParseJson(clean);
     if (isNestedTooDeeply(value)) throw new UsageError(`${file}: ${TOO_DEEP}`);
     if (isBaseline(value)) return parseBaseline(value, file);
-    const isResult =
-      (value as { schemaVersion?: unknown } | undefined)?.schemaVersion !== undefined;
-    const output = isResult ? undefined : readExternalOutput(text, given, format);
-    if (output === undefined) return toRunSet(parseResult(clean, file));
-    return toExternalRunSet(output, {
-      title: path.basename(file),
-      startedAt: dateFile(file, text),
-    });
+    return source?.read(text, given, flags) ?? toRunSet(parseResult(clean, file));
   } catch (error) {
-    if (!(error instanceof ReportError)) throw error;
-    if (error.code === "REPORT_EXTERNAL") {
-      // A format that is not read is a wrong file, and not a failed run.
-      throw describeKnownFormat(text, "results") ? new UsageError(error.message) : error;
-    }
+    if (!(error instanceof ReportError) || error.code === "REPORT_EXTERNAL") throw error;
     const isDamaged = error.code === "REPORT_SCHEMA" && isResultField(error.field);
     if (isDamaged) throw new GateError("GATE_INCOMPARABLE", `${error.message}; measure it again`);
-    const others = `or pass the output of ${FORMATS.join(", ")}`;
-    throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}, ${others}`);
+    const others = source ? `, or pass the output of ${source.formats.join(", ")}` : "";
+    throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}${others}`);
   }
-}
-
-/**
- * Other tools print no time, so the file's is used. A history identifies a result by its time, and
- * files that were copied together have the same, so the digits after the milliseconds are a hash.
- */
-function dateFile(file: string, text: string): string {
-  const hash = createHash("sha256").update(text).digest().readUInt32BE() % 1e6;
-  return fs
-    .statSync(file)
-    .mtime.toISOString()
-    .replace("Z", `${String(hash).padStart(6, "0")}Z`);
 }
 
 /** Returns undefined for invalid JSON; `parseResult` then reports the error. */
@@ -205,8 +165,6 @@ export interface OutputFlags {
   readonly json?: true;
   readonly summary?: string;
   readonly junit?: string;
-  readonly bencherJson?: string;
-  readonly actionJson?: string;
   readonly failOn: string;
 }
 
@@ -214,8 +172,6 @@ export function addGateOutputFlags(command: Command): Command {
   return command
     .option("--summary <file>", "append a Markdown summary (default: GITHUB_STEP_SUMMARY, if set)")
     .option("--junit <file>", "write the verdicts as a JUnit test report")
-    .option("--bencher-json <file>", "write the values of head for Bencher")
-    .option("--action-json <file>", "write the values of head for github-action-benchmark")
     .option(
       "--fail-on <verdict>",
       "regressed, insufficient, or inconclusive (the strictest)",
@@ -239,7 +195,7 @@ function parseFailOn({ failOn }: OutputFlags): string {
  * @param more additional fields of the JSON document
  */
 export function reportGateEvaluation(
-  context: CliContext,
+  context: GateContext,
   given: ReportedEvaluation,
   flags: OutputFlags,
   more?: Omit<GateAbDocument, keyof GateDocument>,
@@ -254,9 +210,7 @@ export function reportGateEvaluation(
   const failOn = parseFailOn(flags);
   const isStrict = failOn === "inconclusive";
   if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation, isStrict));
-  const { head } = evaluation;
-  if (flags.bencherJson !== undefined) saveFile(flags.bencherJson, formatBencherJson(head));
-  if (flags.actionJson !== undefined) saveFile(flags.actionJson, formatBenchmarkActionJson(head));
+  context.source?.exportRuns(evaluation.head, flags);
   if (process.env.GITHUB_ACTIONS === "true") {
     for (const line of formatGateAnnotations(evaluation)) context.stderr.write(`${line}\n`);
   }

@@ -7,7 +7,6 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { renderTrendPage } from "../../../../reports/index.ts";
 import type { GateHistoryDocument } from "../../../../reports/model/commands/gate.ts";
 import { isNestedTooDeeply, TOO_DEEP } from "../../../../reports/model/document.ts";
-import { redactOutputPath } from "../../../addons/tools/history-order.ts";
 import {
   analyzeSeries,
   CHANGE_POINT_DEFAULTS,
@@ -27,14 +26,14 @@ import {
   toTrendDocument,
 } from "../../../methods/gate/history/trend-output.ts";
 import { redactHistory, redactRunSet } from "../../../methods/gate/redact-run-set.ts";
-import { isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
+import { findSource, isSpeedMetric, type RunSet } from "../../../methods/gate/run-set.ts";
 import type { MetricRequest } from "../../../methods/gate/verdict/metric-request.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { Exit, parseList, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
-import { addFormatFlag, type FormatFlags, parseFormat, parseMetrics, readRunSet } from "./flags.ts";
+import { parseMetrics, readRunSet } from "./flags.ts";
+import type { GateContext } from "./run-source.ts";
 
 const EXAMPLE = `
 Examples:
@@ -46,7 +45,9 @@ Examples:
 Exit code 1 if the latest change is a recent regression, 2 if there are too few results.
 Method, error rates, and use in CI: docs/guides/gate-history.md.`;
 
-interface HistoryFlags extends ChangeFlags, FormatFlags {
+interface HistoryFlags extends ChangeFlags {
+  /** A flag of the source of runs. */
+  readonly format?: string;
   readonly db?: string;
   readonly add?: readonly string[];
   readonly series?: string;
@@ -57,7 +58,10 @@ interface HistoryFlags extends ChangeFlags, FormatFlags {
   readonly json?: true;
 }
 
-export function createGateHistoryCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateHistoryCommand(
+  context: GateContext,
+  done: (exit: Exit) => void,
+): Command {
   const command = new Command("history")
     .description("find the commits at which performance changed")
     .option("--db <file>", "the history, an SQLite file; created by --add")
@@ -80,7 +84,8 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
       "--series <file>",
       "analyse a JSON array of numbers, oldest first, instead of a history",
     );
-  return addChangeFlags(addFormatFlag(command))
+  context.source?.addFlags(command);
+  return addChangeFlags(command)
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((flags: HistoryFlags) => {
@@ -127,18 +132,19 @@ function rejectUnusedFlags(
 }
 
 function addResults(
-  context: CliContext,
+  context: GateContext,
   db: string,
   results: readonly string[],
   flags: HistoryFlags,
 ): void {
   const { commit, json } = flags;
   const sets = results.map((given) => {
-    const set = redactRunSet(readRunSet(given, parseFormat(flags)));
+    const set = redactRunSet(readRunSet(context, given, flags));
     checkRuns(given, set);
     for (const run of set.leftOut) context.warn(`${given}: left out ${run.text}`);
     for (const line of [...(set.warnings ?? []), ...(set.unreadParts ?? [])]) context.warn(line);
-    return { ...set, file: redactOutputPath(given), ...(commit !== undefined && { commit }) };
+    const added = findSource(set.configuration, context.source)?.prepareForHistory(set, given);
+    return { ...(added ?? set), ...(commit !== undefined && { commit }) };
   });
   const added = addToHistory(db, sets);
   const known = sets.length - added;
@@ -159,9 +165,9 @@ function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
   throw new GateError("GATE_INCOMPARABLE", `${problem}: measure it again`);
 }
 
-function reportHistory(context: CliContext, db: string, flags: HistoryFlags): Exit {
+function reportHistory(context: GateContext, db: string, flags: HistoryFlags): Exit {
   checkFolder("--out", flags.out);
-  const trends = readTrends(db, flags);
+  const trends = readTrends(context, db, flags);
   if (flags.out !== undefined) {
     fs.mkdirSync(flags.out, { recursive: true });
     const page = renderTrendPage(formatTrendHeadline(trends), trends.map(toTrendChart));
@@ -173,14 +179,14 @@ function reportHistory(context: CliContext, db: string, flags: HistoryFlags): Ex
   return verdict === "regressed" ? Exit.bad : Exit.ok;
 }
 
-function readTrends(db: string, flags: HistoryFlags): Trend[] {
+function readTrends({ source }: GateContext, db: string, flags: HistoryFlags): Trend[] {
   const settings = parseChangePointSettings(flags);
   const recent = parseCount("--recent", flags.recent ?? "10", { min: 1 });
   const wanted = flags.metrics === undefined ? undefined : parseMetricNames(flags.metrics);
   if (!fs.existsSync(db)) {
     throw new UsageError(`${db} does not exist: create it with --db ${db} --add result.json`);
   }
-  return findTrends(redactHistory(readHistory(db)), {
+  return (source?.findTrends ?? findTrends)(redactHistory(readHistory(db)), {
     settings,
     recent,
     ...(wanted && { wanted }),
@@ -248,7 +254,7 @@ function parseChangePointSettings(flags: ChangeFlags): ChangePointSettings {
   };
 }
 
-function reportSeries(context: CliContext, file: string, flags: SeriesFlags): void {
+function reportSeries(context: GateContext, file: string, flags: SeriesFlags): void {
   const settings = parseChangePointSettings(flags);
   const values = readSeries(file);
   const valuesMin = Math.max(3, 2 * settings.minSegment);

@@ -1,12 +1,11 @@
 // `ringbench report DIR...`: rebuilds reports from results, or compares several in one report.
-// It also reports the output of other benchmark tools (external.ts).
+// An add-on may read further kinds of files (reader.ts).
 
 import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Command } from "commander";
 import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
-import { FORMATS } from "../../../../reports/addons/tools/formats.ts";
 import { type HistogramPaths, nameResultFiles } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import {
@@ -16,11 +15,6 @@ import {
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
-import {
-  chooseExternalPaths,
-  summarizeIfExternal,
-  writeExternalReport,
-} from "../../../addons/tools/report.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";
@@ -29,12 +23,13 @@ import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { isSameFile } from "../../../system/output/outputs.ts";
 import { listDerivedEntries, PAGE_ENTRY } from "../../../system/output/report-entries.ts";
 import { createLocalRedactor, redactDocument, shareResult } from "../../../system/redaction.ts";
-import { type Exit, parseChoice, UsageError } from "../../../system/usage.ts";
+import { type Exit, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
 import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
 import { COPY_MARK_ENTRY, isCopy, markCopy, refuseOtherResult } from "./copied-result.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
+import type { ReportInput, ReportReader } from "./reader.ts";
 
 const EXAMPLE = `
 Examples:
@@ -51,14 +46,17 @@ const THREAD_THRESHOLD_CHARS = 10e6;
 
 interface ReportFlags {
   readonly out?: string;
-  readonly format?: string;
   readonly claims?: string;
   readonly json?: true;
   readonly schema?: true;
 }
 
-export function createReportCommand(context: CliContext, done: (exit: Exit) => void): Command {
-  return new Command("report")
+export function createReportCommand(
+  context: CliContext,
+  done: (exit: Exit) => void,
+  reader?: ReportReader,
+): Command {
+  const report = new Command("report")
     .argument(
       "[dir...]",
       "result folders, their JSON files (also as .gz), or the output of other tools",
@@ -67,11 +65,9 @@ export function createReportCommand(context: CliContext, done: (exit: Exit) => v
       "--out <dir>",
       "folder for the report (default for a single result: its folder, or " +
         "results/NAME for NAME.json.gz)",
-    )
-    .option(
-      "--format <name>",
-      `format of other tools' output: ${FORMATS.join(", ")} (default: by content)`,
-    )
+    );
+  reader?.addFlags(report);
+  return report
     .option("--claims <file>", "evaluate the claims in this experiment file against the result")
     .option("--json", "print the file paths as one JSON document")
     .option("--schema", "print the JSON Schema of result.json, and exit")
@@ -88,49 +84,25 @@ export function createReportCommand(context: CliContext, done: (exit: Exit) => v
         throw new UsageError("comparing several results requires --out DIR");
       }
       checkFolder("--out", flags.out);
-      await reportInputs(context, done, dirs, command);
+      await reportInputs(context, done, command, reader);
     });
-}
-
-interface ReportInput {
-  /** The argument, which may be the folder of `file`. */
-  readonly given: string;
-  readonly file: string;
-  readonly text: string;
 }
 
 async function reportInputs(
   context: CliContext,
   done: (exit: Exit) => void,
-  dirs: readonly string[],
   command: Command,
+  reader: ReportReader | undefined,
 ): Promise<void> {
   const flags = command.opts<ReportFlags>();
-  const format =
-    flags.format === undefined ? undefined : parseChoice("format", flags.format, FORMATS);
+  const dirs = command.args;
   const files = dirs.map(resolveDocumentFile);
   const inputs = files.map((file, i) => ({ given: dirs[i]!, file, text: readResultInput(file) }));
-  // A folder always holds a result of ringbench.
-  const found = inputs.map(({ given, file, text }) =>
-    given === file ? summarizeIfExternal(text, file, format) : undefined,
-  );
-  const summaries = found.filter((summary) => summary !== undefined);
-  const own = inputs.filter((_, i) => found[i] === undefined);
-  if (own.length === 0 && flags.claims !== undefined) {
-    const { source, tool } = summaries[0]!;
-    throw new UsageError(
-      `--claims requires a result of ringbench, but ${source} is output of ${tool}; ` +
-        "remove --claims, or add a result",
-    );
-  }
-  const external =
-    summaries.length > 0 ? await chooseExternalPaths(command, flags.out, files) : undefined;
-  const paths =
-    own.length > 0
-      ? await reportResults(context, done, own, command)
-      : { html: external!.externalHtml, results: [] };
-  if (external !== undefined) writeExternalReport(external, summaries);
-  for (const note of summaries.flatMap(({ notes }) => notes)) context.warn(note);
+  const other = await reader?.prepare(inputs, command);
+  const own = inputs.filter((input) => !other?.inputs.includes(input));
+  const results = own.length > 0 ? await reportResults(context, done, own, command) : undefined;
+  const external = other?.write(context.warn);
+  const paths = results ?? { html: external!.externalHtml, results: [] };
   const pages = new Set([paths.html, external?.externalHtml ?? paths.html]);
   const text = flags.json ? JSON.stringify({ ...paths, ...external }) : [...pages].join("\n");
   context.out(`${text}\n`);

@@ -18,7 +18,6 @@ import {
   isTraceSubject,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
-import { addUncertainLabels } from "../../../addons/tools/external-run-set.ts";
 import { isSameRedacted } from "../../../system/redaction.ts";
 import { GateError } from "../gate-error.ts";
 import {
@@ -116,12 +115,12 @@ export interface StoredMetric extends MetricDefinition {
   readonly runs: readonly number[];
   readonly adapters?: RunSet["adapters"];
   readonly isHeldUp?: true;
-  /** The stored conditions and labels by key. Only history-labels.ts sets and reads them. */
-  readonly labels?: ReadonlyMap<string, string>;
+  /** Why earlier results of the benchmark are not in its series, which cannot pass if short. */
+  readonly gap?: string;
 }
 
 /** `file` is the path of another tool's output. Default: the title. */
-type AddedSet = RunSet & { readonly file?: string };
+export type AddedSet = RunSet & { readonly file?: string };
 
 /** Creates the file if necessary. Returns the number of new results (I1). */
 export function addToHistory(file: string, sets: readonly AddedSet[]): number {
@@ -133,7 +132,7 @@ export function addToHistory(file: string, sets: readonly AddedSet[]): number {
       database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
       database.exec(`CREATE TABLE IF NOT EXISTS ${ADAPTERS}`);
       database.exec(`CREATE TABLE IF NOT EXISTS ${HELD_UP_METRICS}`);
-      return sets.filter((set) => insert(database, addUncertainLabels(set))).length;
+      return sets.filter((set) => insert(database, set)).length;
     });
   });
 }

@@ -6,7 +6,6 @@
 // would find a change in every job.
 
 import path from "node:path";
-import { describeUnknownThreads } from "../../../../reports/addons/tools/db-bench-work.ts";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
@@ -16,14 +15,6 @@ import {
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatInstant } from "../../../../reports/format.ts";
 import type { TrendVerdict } from "../../../../reports/model/commands/gate.ts";
-import { listExternalDefaults } from "../../../addons/tools/external-run-set.ts";
-import {
-  type AlignedMetric,
-  alignHistory,
-  alignMachines,
-} from "../../../addons/tools/external-series.ts";
-import { listLabelChanges, removeLogLabels } from "../../../addons/tools/history-labels.ts";
-import { orderHistory } from "../../../addons/tools/history-order.ts";
 import {
   analyzeSeries,
   type ChangePoint,
@@ -34,11 +25,10 @@ import { dropFormerDefinitions, markNewSeries } from "../client-changes.ts";
 import { GateError } from "../gate-error.ts";
 import {
   describeWorkDifference,
-  FORMAT_SETTING,
   FOUND_READS,
+  findSource,
   formatGateValue,
   getMetric,
-  isExternalConfiguration,
   isSpeedMetric,
   isWorse,
   summarizeRuns,
@@ -98,7 +88,7 @@ export interface Trend {
   readonly doubts?: readonly string[];
 }
 
-interface TrendOptions {
+export interface TrendOptions {
   readonly settings: ChangePointSettings;
   /** A change counts as new if it is within this many of the latest results. */
   readonly recent: number;
@@ -107,10 +97,17 @@ interface TrendOptions {
    * the settled rate of benchmarks that write.
    */
   readonly wanted?: readonly MetricRequest[];
+  /** Required for the series of another tool. */
+  readonly rules?: {
+    /** Selects the default metrics among those of one benchmark. */
+    listDefaults(metricNames: readonly string[]): string[];
+    /** Adds what the verdict cannot see in the values, such as a change of the work. */
+    qualify(trend: Trend, series: readonly StoredMetric[]): Trend;
+  };
 }
 
 /** The results of one store and benchmark under constant conditions, by metric. */
-type Series = ReadonlyMap<string, readonly AlignedMetric[]>;
+type Series = ReadonlyMap<string, readonly StoredMetric[]>;
 
 /**
  * Finds the trend of each selected metric. Trends that include the newest commit come first.
@@ -118,44 +115,22 @@ type Series = ReadonlyMap<string, readonly AlignedMetric[]>;
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
 export function findTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
-  const { metrics, others, isSettled } = orderHistory(stored);
-  const rivals = others.map((other) => ({ ...other, trends: listTrends(other.metrics, options) }));
-  const trends = listTrends(metrics, options).map((trend, _, all) => {
-    if (!isPassing(trend)) return trend;
-    const count = (list: readonly Trend[], verdict: TrendVerdict) =>
-      list.filter((each) => each.isCurrent && each.name === trend.name && each.verdict === verdict)
-        .length;
-    const worse = rivals.find(({ trends }) => count(trends, "regressed") > count(all, "regressed"));
-    const rival =
-      worse ?? rivals.find(({ trends }) => count(trends, "improved") < count(all, "improved"));
-    if (rival === undefined) return trend;
-    const outcome = worse ? "regressed" : "did not improve";
-    const problem = `it ${outcome} in the order of ${rival.evidence}`;
-    const doubt = `the files may be out of order, and ${problem}`;
-    return worse && !isSettled
-      ? withholdVerdict(trend, `${doubt}; ${ORDER_ADVICE}`)
-      : addDoubt(trend, doubt);
-  });
-  return markUnchecked(trends, metrics, options.recent);
+  return markUnchecked(listTrends(stored, options), stored, options.recent);
 }
 
-const ORDER_ADVICE =
-  "give the files their true times (touch -d), and add them to a new history, oldest first";
-
-function isPassing({ isCurrent, verdict }: Trend): boolean {
+export function isPassing({ isCurrent, verdict }: Trend): boolean {
   return isCurrent && (verdict === "unchanged" || verdict === "improved");
 }
 
-function withholdVerdict(trend: Trend, reason: string): Trend {
+export function withholdVerdict(trend: Trend, reason: string): Trend {
   return { ...trend, verdict: "insufficient", notes: [reason, ...trend.notes], isBlocking: true };
 }
 
-function addDoubt(trend: Trend, doubt: string): Trend {
+export function addDoubt(trend: Trend, doubt: string): Trend {
   return { ...trend, notes: [...trend.notes, doubt], doubts: [...(trend.doubts ?? []), doubt] };
 }
 
-function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Trend[] {
-  const metrics = alignHistory(removeLogLabels(alignMachines(stored)));
+export function listTrends(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];
@@ -182,7 +157,10 @@ function listTrends(stored: readonly StoredMetric[], options: TrendOptions): Tre
   const trends = markNewSeries([...bySetup.values()]).flatMap((all) => {
     const series = Map.groupBy(dropFormerDefinitions(all), ({ metricName }) => metricName);
     const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
-    if (selectors === undefined) return listDefaults(series, all[0]!).map(analyze);
+    if (selectors === undefined) {
+      const rules = findSource(JSON.parse(all[0]!.configuration), options.rules);
+      return (rules?.listDefaults([...series.keys()]) ?? listDefaults(series)).map(analyze);
+    }
     return [...series.keys()].flatMap((metricName) => {
       const requests = selectors.filter(({ matches }) =>
         matches({ of: all[0]!.subject, metricName }),
@@ -206,7 +184,7 @@ const VANISHED = "missing from the newest result";
  * Marks the trends that an overall verdict does not cover. A benchmark that vanished is marked only
  * for `recent` commits, because it may have been removed on purpose.
  */
-function markUnchecked(
+export function markUnchecked(
   trends: readonly Trend[],
   metrics: readonly StoredMetric[],
   recent: number,
@@ -245,10 +223,7 @@ export function getOverallTrendVerdict(trends: readonly Trend[]): TrendVerdict {
 }
 
 /** Lists the default metrics of a series. Results store their most important metric first. */
-function listDefaults(series: Series, { configuration }: StoredMetric): string[] {
-  if (isExternalConfiguration(JSON.parse(configuration))) {
-    return listExternalDefaults([...series.keys()]);
-  }
+function listDefaults(series: Series): string[] {
   const first = [...series.keys()].filter(isSpeedMetric).slice(0, 1);
   const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
   // Without writes, the settled rate (which includes compactions) equals the plain rate.
@@ -272,7 +247,9 @@ function analyzeMetric(
     const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
     return metrics && computeTrend(metrics, isCurrent, options);
   };
-  const trend = checkSameWork(find(metricName)!, series.get(metricName)!, options.recent);
+  const found = find(metricName)!;
+  const rules = findSource(JSON.parse(found.configuration), options.rules);
+  const trend = rules?.qualify(found, series.get(metricName)!) ?? found;
   const { gap } = series.get(metricName)!.at(-1)!;
   if (gap && trend.isCurrent && trend.verdict === "insufficient") {
     // By default the settled rate only adds to the plain one, whose own series may go on.
@@ -300,14 +277,7 @@ function analyzeMetric(
     getFoundFraction(before),
     getFoundFraction(trend.points.at(-1)!),
   );
-  if (workDifference !== undefined) {
-    return {
-      ...trend,
-      verdict: "insufficient",
-      notes: [workDifference, ...trend.notes],
-      isBlocking: true,
-    };
-  }
+  if (workDifference !== undefined) return withholdVerdict(trend, workDifference);
   if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
   const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
   if (verdict === "improved" || verdict === "insufficient") return trend;
@@ -323,29 +293,6 @@ function isHeldUp(trend: Trend, metrics: readonly StoredMetric[]): boolean {
   return trend.isCurrent && trend.verdict === "regressed" && isMostlyHeldUp(metrics.slice(-1));
 }
 
-/** Qualifies a verdict on results of another tool that may have done different work. */
-function checkSameWork(trend: Trend, metrics: readonly StoredMetric[], recent: number): Trend {
-  const { verdict, points, changes, configuration, conditions } = trend;
-  if (!trend.isCurrent || verdict === "insufficient") return trend;
-  if (JSON.parse(configuration)[FORMAT_SETTING] === "db_bench") {
-    const assumptions = describeUnknownThreads(JSON.parse(conditions));
-    return { ...trend, notes: [...trend.notes, ...assumptions] };
-  }
-  const change = verdict === "unchanged" ? undefined : changes.at(-1);
-  const first = change ? points.indexOf(change.after) : Math.max(0, points.length - recent - 1);
-  const advice = "if it is a setting, put it in the benchmark's name";
-  return listLabelChanges(metrics, first).reduce((result, { key, values, isErratic }) => {
-    const from = values[first];
-    const to = change && values[points.indexOf(change.until)];
-    if (verdict === "improved" && !isErratic && from && to && from !== to) {
-      const problem = `"${key}" changed from ${from} to ${to} with the improvement`;
-      return withholdVerdict(result, `${problem}, so the work may differ; ${advice}`);
-    }
-    if (isErratic && verdict !== "improved") return result;
-    return addDoubt(result, `results with different values of "${key}" are pooled; ${advice}`);
-  }, trend);
-}
-
 function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
   if (metric.commit === "") return metric.startedAt === newest.startedAt;
   return metric.commit === newest.commit;
@@ -356,7 +303,7 @@ function computeTrend(
   isCurrent: boolean,
   { settings, recent }: TrendOptions,
 ): Trend {
-  const { metricName, machine, configuration, conditions } = metrics[0]!;
+  const { subject, metricName, machine, configuration, conditions } = metrics[0]!;
   const metric = getMetric({ metricName });
   const { unit } = metric;
   // The name of a file identifies its result only if no other result has that name.
@@ -387,7 +334,7 @@ function computeTrend(
   const isRecent = newest !== undefined && newest.index >= points.length - recent;
   const status = isRecent ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
   const trend: Trend = {
-    name: formatTrendName(metrics[0]!),
+    name: `${subject} ${metricName}`,
     unit,
     machine,
     configuration,
@@ -397,7 +344,7 @@ function computeTrend(
     outliers,
     isCurrent,
     notes: describeAdapterChanges(
-      [metrics[0]!.subject],
+      [subject],
       metrics.map(({ adapters = {} }) => adapters),
     ),
     verdict: points.length < RESULTS_MIN ? "insufficient" : status,
@@ -434,8 +381,4 @@ function describeExtremeResults(
   const usual = formatGateValue(unit, summarizeRuns(toRuns(best))!);
   const subject = `${count} of the last ${latest.length} results ${count === 1 ? "is" : "are"}`;
   return `${subject} far worse than the usual ${usual}: ${names.join(", ")}`;
-}
-
-function formatTrendName({ subject, metricName }: StoredMetric): string {
-  return `${subject} ${metricName}`;
 }

@@ -6,10 +6,6 @@
 // describes its unusable runs.
 
 import { isDeepStrictEqual } from "node:util";
-import {
-  adoptDetails,
-  listUncomparedDetails,
-} from "../../../../reports/addons/tools/machine-details.ts";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
@@ -23,16 +19,15 @@ import {
   omitTraceMappings,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
-import { alignBase } from "../../../addons/tools/external-matching.ts";
-import { describeSource } from "../../../addons/tools/external-run-set.ts";
 import { explainUnlikeClients, explainUnlikeDefinitions } from "../client-changes.ts";
 import type { ExcludedRun } from "../excluded-runs.ts";
 import { GateError } from "../gate-error.ts";
 import {
+  describeSource,
   describeWorkDifference,
   FOUND_READS,
+  findSource,
   getMetric,
-  getOutputFormat,
   isExternalSet,
   type MetricRuns,
   mergeRuns,
@@ -46,11 +41,10 @@ import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
 import {
   findPair,
-  listUnpairedBenchmarks,
   type MetricPair,
+  type MetricSelection,
   type SelectionOptions,
   selectGateMetrics,
-  type UnpairedBenchmarks,
 } from "./selection.ts";
 import { listUnchecked, type UncheckedItem } from "./unchecked.ts";
 
@@ -74,13 +68,36 @@ export interface GateEvaluation {
   readonly head: RunSet;
 }
 
+/** The benchmarks that only one version has. */
+export interface UnpairedBenchmarks {
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+
+type Wanted = readonly MetricRequest[] | undefined;
+
+/** Decides what is compared in the runs of another tool. The tests are the same for all runs. */
+export interface RunMatcher {
+  /** Returns base with the names and the conditions that its benchmarks have in head. */
+  align(base: RunSet, head: RunSet): RunSet;
+  /** Takes the place of `selectGateMetrics`. */
+  select(base: RunSet, head: RunSet, wanted: Wanted): MetricSelection;
+  listOmissions(
+    sets: Readonly<Record<"base" | "head", RunSet>>,
+    gated: readonly MetricPair[],
+    wanted: Wanted,
+  ): Pick<GateEvaluation, "unchecked" | "unpaired">;
+}
+
 export interface GateEvaluationOptions extends SelectionOptions {
   readonly rules: GateRules;
   /**
    * The requested metrics. If undefined, the experiment's `gate` metrics are used, or else the
    * defaults in selection.ts.
    */
-  readonly wanted: readonly MetricRequest[] | undefined;
+  readonly wanted: Wanted;
+  /** Required for the runs of another tool. */
+  readonly matcher?: RunMatcher | undefined;
   /** Whether differences in machine and settings are only reported, instead of causing an error. */
   readonly allowDifferent: boolean;
   /** Restricts the selected metrics to these names; the default is all. */
@@ -99,28 +116,21 @@ export function evaluateRunSets(
   head: RunSet,
   options: GateEvaluationOptions,
 ): GateEvaluation {
-  const base = alignBase(givenBase, head);
   const { only, uninterrupted = [], wanted = getRequestedMetrics(head) } = options;
-  if (isExternalSet(base) !== isExternalSet(head)) {
-    const problem = `base is ${describeSource(base)}, and head is ${describeSource(head)}`;
+  if (isExternalSet(givenBase) !== isExternalSet(head)) {
+    const problem = `base is ${describeSource(givenBase)}, and head is ${describeSource(head)}`;
     const advice = "their durability and method may differ, so measure both with one tool";
     throw new GateError("GATE_INCOMPARABLE", `${problem}; ${advice}`);
   }
-  const { pairs: chosen, notes: omissions } = selectGateMetrics(base, head, wanted, options);
+  const matcher = findSource(head.configuration, options.matcher);
+  const base = matcher?.align(givenBase, head) ?? givenBase;
+  const { pairs: chosen, notes: omissions } =
+    matcher?.select(base, head, wanted) ?? selectGateMetrics(base, head, wanted, options);
   const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
   const defined = selected.map((pair) => moveLimits(separateDefinitions(pair), uninterrupted));
   const pairs = options.allowDifferent ? defined : defined.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
-  const differences = listDifferences(base, head, pairs);
-  const setDifferences = [...new Set(differences.map(({ text }) => text))];
-  if (setDifferences.length > 0 && !options.allowDifferent) {
-    const advice = `${suggestEqualConditions(differences, pairs)}, or use --allow-different`;
-    throw new GateError(
-      "GATE_INCOMPARABLE",
-      "the base and head versions were measured under different conditions: " +
-        `${setDifferences.join("; ")}; ${advice}`,
-    );
-  }
+  const differences = checkDifferences(listDifferences(base, head, pairs), pairs, options);
   const { rules } = options;
   const metrics = compareWithLateness(pairs, rules, base.metrics).map((metric) =>
     correctForWorkDone(allowForHeldUpClients(metric), [base, head], rules),
@@ -140,7 +150,6 @@ export function evaluateRunSets(
     ...omissions,
     ...unreadParts,
     ...new Set([base, head].flatMap(({ warnings = [] }) => warnings)),
-    ...describeUncomparedDetails(base, head),
     ...describeAdapterChanges(
       pairs.map((pair) => pair.head.of),
       [base.adapters ?? {}, head.adapters ?? {}],
@@ -149,15 +158,31 @@ export function evaluateRunSets(
   return {
     verdict: combineVerdicts(metrics, { hasLostRuns, hasUnreadParts }),
     metrics,
-    differences: setDifferences,
+    differences,
     notes,
-    unchecked: listUnchecked({ base, head }, chosen, wanted),
+    ...(matcher?.listOmissions({ base, head }, chosen, wanted) ?? {
+      unchecked: listUnchecked({ base, head }, chosen, wanted),
+    }),
     rules,
     ...(hasLostRuns && { hasLostRuns }),
     ...(hasUnreadParts && { hasUnreadParts }),
-    ...(isExternalSet(head) && { unpaired: listUnpairedBenchmarks(base, head) }),
     head,
   };
+}
+
+/** Returns the texts of the differences if they are allowed, and otherwise throws GateError. */
+function checkDifferences(
+  differences: readonly SetDifference[],
+  pairs: readonly MetricPair[],
+  { allowDifferent }: GateEvaluationOptions,
+): string[] {
+  const texts = [...new Set(differences.map(({ text }) => text))];
+  if (texts.length === 0 || allowDifferent) return texts;
+  throw new GateError(
+    "GATE_INCOMPARABLE",
+    `the base and head versions were measured under different conditions: ${texts.join("; ")}; ` +
+      `${suggestEqualConditions(differences, pairs)}, or use --allow-different`,
+  );
 }
 
 /** Withholds the verdict on a change of a metric if only one version has its new definition. */
@@ -264,12 +289,6 @@ function divideMedians({ base, head }: MetricPair): number {
   return (summarizeRuns(head) ?? Number.NaN) / (summarizeRuns(base) ?? Number.NaN);
 }
 
-function describeUncomparedDetails(base: RunSet, head: RunSet): string[] {
-  const details = listUncomparedDetails(base.machine, head.machine).join(", ");
-  const advice = "if it is a baseline of an earlier release, create it again";
-  return details === "" ? [] : [`only one version records these conditions: ${details}; ${advice}`];
-}
-
 /** Up to this many excluded runs are listed individually. */
 const MAX_LISTED_EXCLUSIONS = 5;
 
@@ -327,18 +346,14 @@ export function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readon
   });
 }
 
-function describeNoOverlap(base: RunSet, head: RunSet): string {
+export function describeNoOverlap(base: RunSet, head: RunSet): string {
   const empty = [base, head].find(({ metrics }) => metrics.length === 0);
   if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
   const listNames = ({ metrics }: RunSet) =>
     formatFirstNames([...new Set(metrics.map(({ of }) => of))]);
-  const advice =
-    getOutputFormat(head) === "go"
-      ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
-      : "";
   return (
     "the two versions have no measurements in common: base has " +
-    `${listNames(base)}; head has ${listNames(head)}${advice}`
+    `${listNames(base)}; head has ${listNames(head)}`
   );
 }
 
@@ -353,10 +368,7 @@ function listDifferences(
   head: RunSet,
   pairs: readonly MetricPair[],
 ): SetDifference[] {
-  const machine = listChangedValues(
-    adoptDetails(base.machine, head.machine),
-    adoptDetails(head.machine, base.machine),
-  );
+  const machine = listChangedValues(base.machine, head.machine);
   const both = [base.configuration, head.configuration];
   const configuration = listChangedValues(alignTrace(both[0]!, both), alignTrace(both[1]!, both));
   const conditions = pairs.flatMap(({ base, head }) => [

@@ -11,21 +11,10 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
-import {
-  describeHiddenCrash,
-  listExternalDefaults,
-} from "../../../addons/tools/external-run-set.ts";
 import { explainStepMetric } from "../../../system/step-names.ts";
 import { explainUnlikeDefinitions } from "../client-changes.ts";
 import { GateError } from "../gate-error.ts";
-import {
-  FOUND_READS,
-  getOutputFormat,
-  isExternalSet,
-  isSpeedMetric,
-  type MetricRuns,
-  type RunSet,
-} from "../run-set.ts";
+import { FOUND_READS, isSpeedMetric, type MetricRuns, type RunSet } from "../run-set.ts";
 import { findMetricToken, type Limit, type MetricRequest } from "./metric-request.ts";
 
 export interface MetricPair {
@@ -63,7 +52,7 @@ export interface MetricPair {
   readonly isIncomparable?: true;
 }
 
-interface MetricSelection {
+export interface MetricSelection {
   readonly pairs: readonly MetricPair[];
   /** Notes on what is not gated and on how ambiguous names were interpreted, one per line. */
   readonly notes: readonly string[];
@@ -79,12 +68,6 @@ export interface SelectionOptions {
   readonly hasSmallStores?: true;
 }
 
-/** The benchmarks of another tool that only one version has. */
-export interface UnpairedBenchmarks {
-  readonly added: readonly string[];
-  readonly removed: readonly string[];
-}
-
 /**
  * Selects the metrics to gate. The selection must not depend on how the two sides differ, or it
  * would find changes in pure noise.
@@ -98,14 +81,6 @@ export function selectGateMetrics(
   wanted?: readonly MetricRequest[],
   { allowNew, hasSmallStores }: SelectionOptions = {},
 ): MetricSelection {
-  if (isExternalSet(head)) {
-    const { pairs, notes } = selectExternalMetrics(base, head, wanted);
-    const all = [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)];
-    const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
-    const removed = formatFirstNames(listUnpairedBenchmarks(base, head).removed);
-    const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
-    return { pairs: pairs.length === 0 ? [] : all, notes: [...doubts, ...notes, ...assumptions] };
-  }
   const baseSubjects = listSubjects(base);
   const headSubjects = listSubjects(head);
   const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
@@ -173,119 +148,20 @@ function listWrongSubjects(head: RunSet, wanted: readonly MetricRequest[] | unde
   });
 }
 
-export function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
-  const before = indexMetrics(base);
-  const after = indexMetrics(head);
-  return {
-    added: [...after.keys()].filter((subject) => !before.has(subject)),
-    removed: [...before.keys()].filter((subject) => !after.has(subject)),
-  };
-}
-
-/**
- * Selects among the metrics of another tool. Every benchmark that both versions have is gated by
- * default, however many there are. An added one is gated only by a limit.
- */
-function selectExternalMetrics(
-  base: RunSet,
-  head: RunSet,
-  wanted: readonly MetricRequest[] | undefined,
-): MetricSelection {
-  const subjects = listSubjects(head);
-  const shared = subjects.filter((subject) => indexMetrics(base).has(subject));
-  if (shared.length === 0) return { pairs: [], notes: [] };
-  const describe = (label: string, names: readonly string[]) =>
-    names.length === 0 ? [] : [`${label}: ${formatFirstNames(names)}`];
-  if (wanted !== undefined) {
-    checkNotRemoved(base, head, wanted);
-    const { pairs, notes } = selectRequested(base, head, subjects, wanted);
-    const gated = new Set(pairs.map((pair) => pair.head.of));
-    const ungated = shared.filter((subject) => !gated.has(subject));
-    return { pairs, notes: [...notes, ...describe("not selected by --metrics", ungated)] };
-  }
-  const all = shared.flatMap((subject) => pairMetrics(base, head, subject));
-  const defaults = [...Map.groupBy(all, (pair) => pair.head.of).values()].flatMap((group) => {
-    const names = listExternalDefaults(group.map((pair) => pair.head.metricName));
-    return group.filter((pair) => names.includes(pair.head.metricName));
-  });
-  const undirected = all.filter((pair) => pair.head.metricName.startsWith("custom."));
-  const pairs = Object.groupBy(defaults, ({ head: { of, metricName } }) => {
-    // A benchmark without its time or rate in one version stays, so that it cannot pass unnoticed.
-    const isOptional = metricName !== TIME.name && metricName !== OPS_PER_SEC.name;
-    return isOptional && findPair(base, head, of, metricName) === undefined ? "oneSided" : "gated";
-  });
-  const listNames = (list: readonly MetricPair[] = []) => list.map(({ name }) => name);
-  if (pairs.gated === undefined) {
-    const problem = "no metric of both versions has a known direction, so name one with --metrics";
-    throw new GateError("GATE_METRIC", `${problem}: ${formatFirstNames(listNames(all))}`);
-  }
-  return {
-    pairs: pairs.gated,
-    notes: [
-      ...describe("not gated, because only one version reports them", listNames(pairs.oneSided)),
-      ...describe(
-        "not gated without --metrics, because their better direction is unknown",
-        listNames(undirected),
-      ),
-    ],
-  };
-}
-
-/** `alignBase` describes in `problem` why base has no runs for a benchmark of head. */
-function markUnmatched(pair: MetricPair): MetricPair {
-  const gap = pair.isLimitOnly ? undefined : pair.base.problem;
-  return gap === undefined ? pair : { ...pair, gap };
-}
-
-/**
- * A few failed operations leave the times of a run usable. Unless `errors` is gated, they prevent a
- * pass if all runs of head have them, or more runs than in base.
- */
-function listUnallowedErrors(
-  base: RunSet,
-  head: RunSet,
-  gated: readonly MetricPair[],
-): MetricPair[] {
-  const countFailedRuns = ({ values }: MetricRuns) => values.filter((value) => value > 0).length;
-  const failing = head.metrics.filter(
-    (runs) => runs.metricName === "errors" && countFailedRuns(runs) > 0,
-  );
-  return failing.flatMap((runs) => {
-    const { name, of, metricName, values } = runs;
-    const before = findRuns(base, of, metricName) ?? { ...runs, values: [] };
-    const count = countFailedRuns(runs);
-    const isNoWorse = count < values.length && count <= countFailedRuns(before);
-    if (isNoWorse || gated.some((pair) => pair.name === name)) return [];
-    const problem = `operations failed in ${count} of ${values.length} runs of head`;
-    const gap = `${problem}; to allow some, add a limit such as "errors < 100" to --metrics`;
-    return { name, base: before, head: runs, gap };
-  });
-}
-
-/** A name that only base has is no mistake of the user's, but a property of this head. */
-function checkNotRemoved(base: RunSet, head: RunSet, wanted: readonly MetricRequest[]): void {
-  const matchesIn = (set: RunSet, request: MetricRequest) =>
-    set.metrics.some(resolveMetricRequest(request, listSubjects(set)).matches);
-  const removed = wanted.find((request) => matchesIn(base, request) && !matchesIn(head, request));
-  if (removed === undefined) return;
-  const problem = `only base reports "${removed.text}"`;
-  throw new GateError("GATE_INCOMPARABLE", `${problem}; restore it in head, or change --metrics`);
-}
-
 const metricsBySubject = new WeakMap<RunSet, ReadonlyMap<string, readonly MetricRuns[]>>();
 
 /** Groups a set's metrics by subject, once, because a set may have thousands. */
-function indexMetrics(set: RunSet): ReadonlyMap<string, readonly MetricRuns[]> {
+export function indexMetrics(set: RunSet): ReadonlyMap<string, readonly MetricRuns[]> {
   const index = metricsBySubject.get(set) ?? Map.groupBy(set.metrics, ({ of }) => of);
   metricsBySubject.set(set, index);
   return index;
 }
 
-function listSubjects(set: RunSet): string[] {
+export function listSubjects(set: RunSet): string[] {
   return [...indexMetrics(set).keys()];
 }
 
-function findRuns(set: RunSet, subject: string, metricName: string): MetricRuns | undefined {
+export function findRuns(set: RunSet, subject: string, metricName: string): MetricRuns | undefined {
   return indexMetrics(set)
     .get(subject)
     ?.find((runs) => runs.metricName === metricName);
@@ -307,7 +183,7 @@ export function findPair(
  * Pairs all metrics of a store and benchmark. If a metric is missing on one side, that side gets an
  * entry with no runs.
  */
-function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] {
+export function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] {
   const isNew = !indexMetrics(base).has(subject);
   const all = [base, head].flatMap((set) => indexMetrics(set).get(subject) ?? []);
   return [...Map.groupBy(all, ({ name }) => name).values()].map(([runs]) => {
@@ -402,19 +278,21 @@ function describeGap(
   );
 }
 
-function selectRequested(
+/** @param explain says why a request matches no metric of head */
+export function selectRequested(
   base: RunSet,
   head: RunSet,
   subjects: readonly string[],
   wanted: readonly MetricRequest[],
+  explain = describeUnknown,
 ): MetricSelection {
   const all = subjects.flatMap((subject) => pairMetrics(base, head, subject));
-  const skipped = listUnpairedBenchmarks(base, head).removed;
+  const skipped = listSubjects(base).filter((subject) => !indexMetrics(head).has(subject));
   const selectors = wanted.map((request) =>
     resolveMetricRequest(request, [...subjects, ...skipped]),
   );
   const unknown = selectors.find(({ matches }) => !all.some((pair) => matches(pair.head)));
-  if (unknown !== undefined) throw new GateError("GATE_METRIC", describeUnknown(unknown, head));
+  if (unknown !== undefined) throw new GateError("GATE_METRIC", explain(unknown, head));
   const pairs = all.flatMap((pair) => {
     const requests = selectors.filter(({ matches }) => matches(pair.head));
     if (requests.length === 0) return [];
@@ -465,13 +343,15 @@ function describeUnknown(request: MetricRequest, set: RunSet): string {
   const reason = set.leftOut[0]?.text ?? "the result has no runs";
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
   const names = set.metrics.map(({ metricName }) => metricName);
-  const stepProblem = isExternalSet(set) ? undefined : explainUnknownStep(request, names);
+  const stepProblem = explainUnknownStep(request, names);
   if (stepProblem !== undefined) return `no metric matches "${text}": ${stepProblem}`;
-  const metrics = formatMetricNames(names);
+  return listAvailableMetrics(request, set);
+}
+
+export function listAvailableMetrics({ text }: MetricRequest, set: RunSet): string {
+  const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
   const subjects = formatFirstNames(listSubjects(set));
-  const isGoCount = getOutputFormat(set) === "go" && /alloc|B\/op/.test(text);
-  const advice = isGoCount ? "; Go reports allocations with -benchmem" : "";
-  return `no metric matches "${text}"; available: ${metrics} for ${subjects}${advice}`;
+  return `no metric matches "${text}"; available: ${metrics} for ${subjects}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */

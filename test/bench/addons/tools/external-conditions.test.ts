@@ -6,6 +6,7 @@ import {
   addUncertainLabels,
   toExternalRunSet,
 } from "../../../../bench/addons/tools/external-run-set.ts";
+import { TOOLS_MATCHER } from "../../../../bench/addons/tools/external-selection.ts";
 import { alignHistory } from "../../../../bench/addons/tools/external-series.ts";
 import { removeLogLabels } from "../../../../bench/addons/tools/history-labels.ts";
 import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
@@ -67,7 +68,12 @@ function read(format: (noise: number, index: number) => string, count = 8): RunS
 const measure = (tool: Tool, settings: Settings, us = 100, count = 8) =>
   read((noise) => tool(settings, us * noise), count);
 const compare = (base: RunSet, head: RunSet) =>
-  evaluateRunSets(base, head, { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false });
+  evaluateRunSets(base, head, {
+    rules: DEFAULT_RULES,
+    wanted: undefined,
+    allowDifferent: false,
+    matcher: TOOLS_MATCHER,
+  });
 const save = (set: RunSet) => parseBaseline(JSON.parse(formatBaseline(set)), "baseline");
 
 /** Returns the number of series in a history of these results. */

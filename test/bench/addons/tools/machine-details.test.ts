@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { toExternalRunSet } from "../../../../bench/addons/tools/external-run-set.ts";
+import { TOOLS_MATCHER } from "../../../../bench/addons/tools/external-selection.ts";
 import { alignHistory, alignMachines } from "../../../../bench/addons/tools/external-series.ts";
 import { formatBaseline, parseBaseline } from "../../../../bench/methods/gate/baseline-file.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/history/run-history.ts";
@@ -29,7 +30,12 @@ const jmh = (vmName: string, vmVersion: string) => {
 };
 
 const compare = (base: RunSet, head: RunSet, allowDifferent = false) =>
-  evaluateRunSets(base, head, { rules: DEFAULT_RULES, wanted: undefined, allowDifferent });
+  evaluateRunSets(base, head, {
+    rules: DEFAULT_RULES,
+    wanted: undefined,
+    allowDifferent,
+    matcher: TOOLS_MATCHER,
+  });
 
 /** Returns the set as an earlier release would have stored it. */
 function removeDetails(set: RunSet): RunSet {

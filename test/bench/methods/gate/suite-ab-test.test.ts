@@ -4,6 +4,7 @@
 
 import { describe, expect, test } from "vitest";
 import { toExternalRunSet } from "../../../../bench/addons/tools/external-run-set.ts";
+import { TOOLS_MATCHER } from "../../../../bench/addons/tools/external-selection.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
 import {
   DEFAULT_RULES,
@@ -61,7 +62,13 @@ async function simulate(suite: Suite, seed: number) {
     benchmarkRuns += runs.length;
     return toExternalRunSet({ runs, format: "go", tool: "Go" }, { title: side, startedAt: "" });
   });
-  const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
+  const options = {
+    rules: DEFAULT_RULES,
+    wanted: undefined,
+    allowDifferent: false,
+    matcher: TOOLS_MATCHER,
+    maxRuns: 20,
+  };
   const evaluation = (await runAbTest({
     ...options,
     measure,

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { toExternalRunSet } from "../../../../../bench/addons/tools/external-run-set.ts";
+import { TOOLS_MATCHER } from "../../../../../bench/addons/tools/external-selection.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../../bench/methods/gate/ab-test.ts";
 import { formatBaseline, parseBaseline } from "../../../../../bench/methods/gate/baseline-file.ts";
 import type { RunSet } from "../../../../../bench/methods/gate/run-set.ts";
@@ -13,7 +14,12 @@ import {
 } from "../../../../../bench/methods/gate/verdict/evaluation-text.ts";
 import { type Format, readExternalOutput } from "../../../../../reports/addons/tools/formats.ts";
 
-const OPTIONS = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false };
+const OPTIONS = {
+  rules: DEFAULT_RULES,
+  wanted: undefined,
+  allowDifferent: false,
+  matcher: TOOLS_MATCHER,
+};
 
 function read(text: string, format?: Format): RunSet {
   const output = readExternalOutput(text, "out", format)!;

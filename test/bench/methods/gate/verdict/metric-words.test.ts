@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { toExternalRunSet } from "../../../../../bench/addons/tools/external-run-set.ts";
+import { TOOLS_MATCHER } from "../../../../../bench/addons/tools/external-selection.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../../bench/methods/gate/ab-test.ts";
 import { DEFAULT_RULES } from "../../../../../bench/methods/gate/verdict/comparison.ts";
 import type { GateEvaluation } from "../../../../../bench/methods/gate/verdict/evaluation.ts";
@@ -33,7 +34,13 @@ async function runGate(benchmarks: readonly Times[], maxRuns: number, decidesEac
     });
     return toExternalRunSet({ runs, format: "go", tool: "Go" }, { title: side, startedAt: "" });
   });
-  const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns };
+  const options = {
+    rules: DEFAULT_RULES,
+    wanted: undefined,
+    allowDifferent: false,
+    matcher: TOOLS_MATCHER,
+    maxRuns,
+  };
   return (await runAbTest({ ...options, measure, ...(decidesEach && { decidesEach }) }))!;
 }
 

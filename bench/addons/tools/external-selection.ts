@@ -1,0 +1,174 @@
+// Selects the metrics of another tool that a gate compares, and lists what it leaves unchecked.
+
+import { TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
+import { OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
+import { formatFirstNames } from "../../../reports/format.ts";
+import { GateError } from "../../methods/gate/gate-error.ts";
+import { getOutputFormat, type MetricRuns, type RunSet } from "../../methods/gate/run-set.ts";
+import {
+  describeNoOverlap,
+  type RunMatcher,
+  type UnpairedBenchmarks,
+} from "../../methods/gate/verdict/evaluation.ts";
+import type { MetricRequest } from "../../methods/gate/verdict/metric-request.ts";
+import {
+  findPair,
+  findRuns,
+  indexMetrics,
+  listAvailableMetrics,
+  listSubjects,
+  type MetricPair,
+  type MetricSelection,
+  pairMetrics,
+  resolveMetricRequest,
+  selectRequested,
+} from "../../methods/gate/verdict/selection.ts";
+import { listUnchecked } from "../../methods/gate/verdict/unchecked.ts";
+import { alignBase } from "./external-matching.ts";
+import { type ExternalRunSet, listExternalDefaults } from "./external-run-set.ts";
+
+export const TOOLS_MATCHER: RunMatcher = {
+  align: alignBase,
+  select(base: ExternalRunSet, head: ExternalRunSet, wanted) {
+    const { pairs, notes } = selectPairs(base, head, wanted);
+    const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
+    const removed = formatFirstNames(listUnpairedBenchmarks(base, head).removed);
+    const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
+    return {
+      pairs: [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)],
+      notes: [...doubts, ...notes, ...assumptions],
+    };
+  },
+  listOmissions({ base, head }, gated, wanted) {
+    const unchecked = listUnchecked({ base, head }, gated, wanted, {
+      removal: `only base has it, and ${describeHiddenCrash(head)}`,
+      listDefaults: (metrics) => {
+        const defaults = listExternalDefaults(metrics.map(({ metricName }) => metricName));
+        return metrics
+          .filter(({ metricName }) => defaults.includes(metricName))
+          .map(({ name }) => ({ name, reason: "only base reports it" }));
+      },
+    });
+    return { unchecked, unpaired: listUnpairedBenchmarks(base, head) };
+  },
+};
+
+/** No format records the benchmarks that were meant to run, so only the user can tell. */
+function describeHiddenCrash(set: RunSet): string {
+  const hint =
+    getOutputFormat(set) === "jmh"
+      ? "run JMH with -foe true, since it otherwise omits a benchmark that throws"
+      : "check that the command does not hide a failure";
+  return `a crash looks the same as a removal; ${hint}`;
+}
+
+function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
+  const before = indexMetrics(base);
+  const after = indexMetrics(head);
+  return {
+    added: [...after.keys()].filter((subject) => !before.has(subject)),
+    removed: [...before.keys()].filter((subject) => !after.has(subject)),
+  };
+}
+
+/**
+ * Selects among the metrics of another tool. Every benchmark that both versions have is gated by
+ * default, however many there are. An added one is gated only by a limit.
+ */
+function selectPairs(
+  base: RunSet,
+  head: RunSet,
+  wanted: readonly MetricRequest[] | undefined,
+): MetricSelection {
+  const subjects = listSubjects(head);
+  const shared = subjects.filter((subject) => indexMetrics(base).has(subject));
+  if (shared.length === 0) {
+    const advice =
+      getOutputFormat(head) === "go"
+        ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
+        : "";
+    throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head) + advice);
+  }
+  const describe = (label: string, names: readonly string[]) =>
+    names.length === 0 ? [] : [`${label}: ${formatFirstNames(names)}`];
+  if (wanted !== undefined) {
+    checkNotRemoved(base, head, wanted);
+    const { pairs, notes } = selectRequested(base, head, subjects, wanted, explainUnknown);
+    const gated = new Set(pairs.map((pair) => pair.head.of));
+    const ungated = shared.filter((subject) => !gated.has(subject));
+    return { pairs, notes: [...notes, ...describe("not selected by --metrics", ungated)] };
+  }
+  const all = shared.flatMap((subject) => pairMetrics(base, head, subject));
+  const defaults = [...Map.groupBy(all, (pair) => pair.head.of).values()].flatMap((group) => {
+    const names = listExternalDefaults(group.map((pair) => pair.head.metricName));
+    return group.filter((pair) => names.includes(pair.head.metricName));
+  });
+  const undirected = all.filter((pair) => pair.head.metricName.startsWith("custom."));
+  const pairs = Object.groupBy(defaults, ({ head: { of, metricName } }) => {
+    // A benchmark without its time or rate in one version stays, so that it cannot pass unnoticed.
+    const isOptional = metricName !== TIME.name && metricName !== OPS_PER_SEC.name;
+    return isOptional && findPair(base, head, of, metricName) === undefined ? "oneSided" : "gated";
+  });
+  const listNames = (list: readonly MetricPair[] = []) => list.map(({ name }) => name);
+  if (pairs.gated === undefined) {
+    const problem = "no metric of both versions has a known direction, so name one with --metrics";
+    throw new GateError("GATE_METRIC", `${problem}: ${formatFirstNames(listNames(all))}`);
+  }
+  return {
+    pairs: pairs.gated,
+    notes: [
+      ...describe("not gated, because only one version reports them", listNames(pairs.oneSided)),
+      ...describe(
+        "not gated without --metrics, because their better direction is unknown",
+        listNames(undirected),
+      ),
+    ],
+  };
+}
+
+/** `alignBase` describes in `problem` why base has no runs for a benchmark of head. */
+function markUnmatched(pair: MetricPair): MetricPair {
+  const gap = pair.isLimitOnly ? undefined : pair.base.problem;
+  return gap === undefined ? pair : { ...pair, gap };
+}
+
+/**
+ * A few failed operations leave the times of a run usable. Unless `errors` is gated, they prevent a
+ * pass if all runs of head have them, or more runs than in base.
+ */
+function listUnallowedErrors(
+  base: RunSet,
+  head: RunSet,
+  gated: readonly MetricPair[],
+): MetricPair[] {
+  const countFailedRuns = ({ values }: MetricRuns) => values.filter((value) => value > 0).length;
+  const failing = head.metrics.filter(
+    (runs) => runs.metricName === "errors" && countFailedRuns(runs) > 0,
+  );
+  return failing.flatMap((runs) => {
+    const { name, of, metricName, values } = runs;
+    const before = findRuns(base, of, metricName) ?? { ...runs, values: [] };
+    const count = countFailedRuns(runs);
+    const isNoWorse = count < values.length && count <= countFailedRuns(before);
+    if (isNoWorse || gated.some((pair) => pair.name === name)) return [];
+    const problem = `operations failed in ${count} of ${values.length} runs of head`;
+    const gap = `${problem}; to allow some, add a limit such as "errors < 100" to --metrics`;
+    return { name, base: before, head: runs, gap };
+  });
+}
+
+/** A name that only base has is no mistake of the user's, but a property of this head. */
+function checkNotRemoved(base: RunSet, head: RunSet, wanted: readonly MetricRequest[]): void {
+  const matchesIn = (set: RunSet, request: MetricRequest) =>
+    set.metrics.some(resolveMetricRequest(request, listSubjects(set)).matches);
+  const removed = wanted.find((request) => matchesIn(base, request) && !matchesIn(head, request));
+  if (removed === undefined) return;
+  const problem = `only base reports "${removed.text}"`;
+  throw new GateError("GATE_INCOMPARABLE", `${problem}; restore it in head, or change --metrics`);
+}
+
+function explainUnknown(request: MetricRequest, head: RunSet): string {
+  const isGoCount = getOutputFormat(head) === "go" && /alloc|B\/op/.test(request.text);
+  const advice = isGoCount ? "; Go reports allocations with -benchmem" : "";
+  return listAvailableMetrics(request, head) + advice;
+}
