@@ -365,7 +365,7 @@ export const BANS: readonly Ban[] = [
     exemptions: [
       { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
       { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
-      { path: "bench/run/stores/credentials.ts", reason: "creates the client's credentials" },
+      { path: "bench/targets/credentials.ts", reason: "creates the client's credentials" },
       {
         path: "bench/agents/",
         reason: "connects the benchmark runner to its agents (remote load generators)",

@@ -2,9 +2,9 @@
 
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/commands/cluster.ts";
-import { readClientCredentials, readTlsIdentity } from "../../run/stores/credentials.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
+import { readClientCredentials, readTlsIdentity } from "../../targets/credentials.ts";
 import type { CliContext } from "../context.ts";
 import { Interrupt } from "../terminal/interrupt.ts";
 

@@ -20,10 +20,10 @@ import type {
   KeyValueDocument,
   ScanEntry,
 } from "../../../reports/model/commands/cluster.ts";
-import { readClientCredentials } from "../../run/stores/credentials.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/cluster/real-runtime.ts";
 import { Exit, parseChoice, parseExactChoice, UsageError } from "../../system/usage.ts";
+import { readClientCredentials } from "../../targets/credentials.ts";
 import type { CliContext } from "../context.ts";
 import { connectToCluster } from "../flags/cluster-connection.ts";
 import { getOutputWidth, printLines } from "../terminal/print-lines.ts";

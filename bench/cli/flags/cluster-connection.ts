@@ -5,8 +5,8 @@ import {
   type ConnectOptions,
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
-import { readClientCredentials } from "../../run/stores/credentials.ts";
 import { createRuntimeWithoutNetwork } from "../../stores/cluster/real-runtime.ts";
+import { readClientCredentials } from "../../targets/credentials.ts";
 import type { CliContext } from "../context.ts";
 import { type AddressFlags, readClusterAddresses } from "./cluster-address.ts";
 

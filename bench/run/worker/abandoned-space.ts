@@ -13,7 +13,11 @@ export function removeAbandonedSpace(
   const clear = async () => {
     if (store !== undefined)
       return (await import("../../addons/databases/store-target.ts")).clearStoreSpace(store, space);
-    return (await import("../stores/remote-space.ts")).clearClusterSpace(addresses!, space, tls);
+    return (await import("../../targets/remote-space.ts")).clearClusterSpace(
+      addresses!,
+      space,
+      tls,
+    );
   };
   return removeTemporarySpace(space, clear, warn);
 }

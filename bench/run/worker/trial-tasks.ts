@@ -43,7 +43,7 @@ export async function serveTrial(startPacer?: StartPacer): Promise<void> {
   const credentials =
     tls === undefined
       ? undefined
-      : (await import("../stores/credentials.ts")).readClientCredentials({ tls });
+      : (await import("../../targets/credentials.ts")).readClientCredentials({ tls });
   const time = { clock: pacer?.time ?? systemClock, timer: pacer?.time ?? systemTimer };
   const environment = { ...time, dataParent, tls, credentials, allowsCommands };
   const rows = executeRealTimeTrial(trial, observer, environment);

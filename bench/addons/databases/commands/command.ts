@@ -183,7 +183,7 @@ async function clearCluster({ store, space, tls }: ClearFlags): Promise<boolean>
         "for a database, write its scheme, as in redis://HOST:PORT",
     );
   }
-  const { clearClusterSpace } = await import("../../../run/stores/remote-space.ts");
+  const { clearClusterSpace } = await import("../../../targets/remote-space.ts");
   return clearClusterSpace(store.split(","), space, tls);
 }
 

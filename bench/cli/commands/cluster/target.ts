@@ -5,9 +5,9 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { readClientCredentials } from "../../../run/stores/credentials.ts";
 import { findRunningTwin, selectRunningNodes } from "../../../stores/cluster/running-nodes.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { readClientCredentials } from "../../../targets/credentials.ts";
 import type { CliContext } from "../../context.ts";
 import {
   type AddressFlags,

@@ -114,7 +114,7 @@ function isInGrid({ question, survey, partial }: Findings): boolean {
 
 /** Imports gRPC only now, because virtual time does not need it. Rejects with UsageError. */
 async function readTlsSource(tls: string): Promise<LoadSource> {
-  const { readClientCredentials } = await import("../../../run/stores/credentials.ts");
+  const { readClientCredentials } = await import("../../../targets/credentials.ts");
   return { credentials: readClientCredentials({ tls }), tls };
 }
 

@@ -19,7 +19,7 @@ export async function connectLoadSource(
 ): Promise<LoadSource> {
   const { agents, tls } = flags;
   if (agents === undefined && tls === undefined) return {};
-  const { readClientCredentials } = await import("../../../run/stores/credentials.ts");
+  const { readClientCredentials } = await import("../../../targets/credentials.ts");
   const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
   const fileRun = runs.find(hasWorkloadFile);

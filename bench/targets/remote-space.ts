@@ -1,11 +1,11 @@
 // Removes the space that a killed process has left on a running cluster.
 
-import type { Connection } from "../../../cluster/transport/grpc/connect.ts";
-import { systemClock } from "../../../engines/storage/machine.ts";
-import { clearSpace } from "../../addons/databases/served-store.ts";
-import { systemTimer } from "../../measure/time/timer.ts";
-import { connectClients } from "../../stores/cluster/cluster-clients.ts";
-import { ClusterSpace } from "../../stores/cluster/cluster-space.ts";
+import type { Connection } from "../../cluster/transport/grpc/connect.ts";
+import { systemClock } from "../../engines/storage/machine.ts";
+import { clearSpace } from "../addons/databases/served-store.ts";
+import { systemTimer } from "../measure/time/timer.ts";
+import { connectClients } from "../stores/cluster/cluster-clients.ts";
+import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
 import { readClientCredentials } from "./credentials.ts";
 
 /** Resolves to whether the space had records. Rejects with ClusterError or UsageError. */

@@ -1,10 +1,10 @@
 // Reads the credentials that a client presents to a cluster or an agent.
 
 import { ChannelCredentials } from "@grpc/grpc-js";
-import { createClientCredentials, type Identity } from "../../../cluster/transport/grpc/access.ts";
-import { TOKEN_VARIABLE } from "../../spec/address-fields.ts";
-import { readInput } from "../../system/input/input-file.ts";
-import { UsageError } from "../../system/usage.ts";
+import { createClientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
+import { TOKEN_VARIABLE } from "../spec/address-fields.ts";
+import { readInput } from "../system/input/input-file.ts";
+import { UsageError } from "../system/usage.ts";
 
 /** Reads the client credentials from `--tls` and the token variable. @throws UsageError */
 export function readClientCredentials({ tls }: { readonly tls?: string | undefined }) {
