@@ -2,7 +2,7 @@
 // to write(2), so the same code can look half as fast on another machine.
 
 import path from "node:path";
-import type { FileSystem } from "../../engines/storage/filesystem.ts";
+import { type FileSystem, withFile } from "../../engines/storage/filesystem.ts";
 import { findMappingObstacle } from "../../engines/storage/mapped-tail.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
@@ -25,14 +25,11 @@ const OBSTACLES = {
 export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string): DoctorCheck {
   let isMapped: boolean | undefined;
   try {
-    const file = files.openSync(path.join(dir, "log"), "create");
-    try {
+    withFile(files, path.join(dir, "log"), "create", (file) => {
       file.expectAppends?.(true);
       file.writeSync(new Uint8Array(64), 0, 64, 0);
       isMapped = file.wasWriteMapped;
-    } finally {
-      file.closeSync();
-    }
+    });
   } catch {
     // The "disk sync" check already reports that the directory is not writable.
   }

@@ -140,8 +140,7 @@ function keepVaryingSettings(all: readonly Factors[]): Factors[] {
     const first = new Map<string, Factors>();
     for (const settings of all) {
       const key = JSON.stringify(pick(settings, distinguishing));
-      const other = first.get(key) ?? settings;
-      first.set(key, other);
+      const other = first.getOrInsert(key, settings);
       for (const name of names) {
         if (other[name] === settings[name] || distinguishing.has(name)) continue;
         distinguishing.add(name);

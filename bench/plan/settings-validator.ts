@@ -146,9 +146,7 @@ export class SettingsValidator {
       file,
     ]);
     const trace = file === "" ? undefined : this.traces.open(file);
-    const known = this.#workloads.get(key) ?? tryWorkload(run, trace);
-    this.#workloads.set(key, known);
-    return known;
+    return this.#workloads.getOrInsertComputed(key, () => tryWorkload(run, trace));
   }
 
   /** Resolves to an incompatibility if the engine rejects its settings; rethrows other errors. */
@@ -158,9 +156,9 @@ export class SettingsValidator {
     const nodes = cluster === undefined ? 1 : sumCentreCounts(cluster.nodes);
     const options = { durability, cacheBytes: Math.floor(cacheBytes / nodes) };
     const key = JSON.stringify([engine, engineSettings, options]);
-    const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
-    this.#engines.set(key, known);
-    return known;
+    return this.#engines.getOrInsertComputed(key, () =>
+      this.#open(engine, engineSettings, options),
+    );
   }
 
   /** Finds out whether an engine with unknown limits throws ENGINE_LIMIT for the run's batches. */

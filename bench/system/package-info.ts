@@ -78,9 +78,7 @@ const states = new Map<string, GitState>();
  * @param dir the root of the repository; by default, the directory of this package
  */
 export function getGitState(dir = getPackageInfo().dir): GitState {
-  const state = states.get(dir) ?? readGitState(dir);
-  states.set(dir, state);
-  return state;
+  return states.getOrInsertComputed(dir, () => readGitState(dir));
 }
 
 function readGitState(dir: string): GitState {

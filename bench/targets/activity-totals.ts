@@ -77,9 +77,7 @@ export class ActivityTotals {
   }
 
   #getRepairs(node: string): RepairCounts {
-    const counts = this.#repairs.get(node) ?? createCounts();
-    this.#repairs.set(node, counts);
-    return counts;
+    return this.#repairs.getOrInsertComputed(node, () => createCounts());
   }
 }
 

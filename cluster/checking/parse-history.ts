@@ -128,8 +128,7 @@ class KeyNormalizer {
     if (key === undefined || key === null) return "";
     if (typeof key !== "string" && !Number.isSafeInteger(key)) return key;
     const text = String(key);
-    const type = this.#types.get(text) ?? typeof key;
-    this.#types.set(text, type);
+    const type = this.#types.getOrInsert(text, typeof key);
     if (type === typeof key) return text;
     const problem = "is a number in some events and a string in others";
     const message = `the key ${text} ${problem}; use one type`;

@@ -310,8 +310,7 @@ class Scaler {
     const { runtime, settings, onEvent } = this.#parts;
     const { dc, members, replicas } = centre;
     const nowMs = runtime.clock.nowMs();
-    const needs = this.#needs.get(dc) ?? [];
-    this.#needs.set(dc, needs);
+    const needs = this.#needs.getOrInsert(dc, []);
     const state = { nowMs, members, replicas, needs, self: runtime.nodeId };
     const decision = decideScaling(state, reports, settings);
     needs.push({ atMs: nowMs, capacity: decision.need });

@@ -82,8 +82,7 @@ export class MachinePool {
     this.#expire(members, reports, nowMs);
     for (const [id, { dismissalState }] of reports) {
       if (members.includes(id) || this.#starting.has(id)) continue;
-      const idle = this.#idle.get(id) ?? { sinceMs: nowMs, step: undefined };
-      this.#idle.set(id, idle);
+      const idle = this.#idle.getOrInsert(id, { sinceMs: nowMs, step: undefined });
       if (dismissalState === "done") {
         // The last report of a stopped node stays in `reports` for a while.
         if (idle.step !== "stopped") await this.#stop(id, idle);

@@ -74,8 +74,7 @@ export async function checkReplicas(
   const finishedPairs = new WeakMap<LocalKeyspace, Set<string>>();
   for (;;) {
     const local = stores.localKeyspaces.get(keyspace)!;
-    const finished = finishedPairs.get(local) ?? new Set();
-    finishedPairs.set(local, finished);
+    const finished = finishedPairs.getOrInsert(local, new Set());
     const check = await new CheckPass(runtime, local, options).run(stores.repairs, finished);
     if (check.isComplete || !waits || signal.aborted) return check;
     await pause(runtime, POLL_MS);

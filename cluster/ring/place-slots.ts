@@ -372,12 +372,7 @@ class Annealing {
 function createFreshPlacement(constraints: CircleConstraints, mixed: boolean): Int32Array {
   const size = constraints.previousOwners.length;
   const counts = chooseCounts(constraints);
-  const nodesByRack = new Map<number, number[]>();
-  constraints.racks.forEach((rack, node) => {
-    const nodes = nodesByRack.get(rack);
-    if (nodes === undefined) nodesByRack.set(rack, [node]);
-    else nodes.push(node);
-  });
+  const nodesByRack = Map.groupBy(constraints.racks.keys(), (node) => constraints.racks[node]!);
   const totals = new Map<number, number>();
   for (const [rack, nodes] of nodesByRack) {
     totals.set(

@@ -152,11 +152,7 @@ export interface Centre {
  * Returns the data centres in order of their first node, then those that only the rules mention.
  */
 export function groupByDataCentre(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
-  const members = new Map<string, number[]>();
-  nodes.forEach(({ dc }, node) => {
-    if (!members.has(dc)) members.set(dc, []);
-    members.get(dc)!.push(node);
-  });
+  const members = Map.groupBy(nodes.keys(), (node) => nodes[node]!.dc);
   for (const dc of Object.keys(rules.replicas)) if (!members.has(dc)) members.set(dc, []);
   return [...members].map(([name, indices]) => {
     const racks = new Map<string, number>();

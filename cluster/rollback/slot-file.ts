@@ -9,7 +9,7 @@
 
 import path from "node:path";
 import { createUnknownFormatError, ioError } from "../../engines/errors.ts";
-import type { FileSystem } from "../../engines/storage/filesystem.ts";
+import { type FileSystem, syncFile } from "../../engines/storage/filesystem.ts";
 import { makeFolder } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 
@@ -87,12 +87,7 @@ export class SlotFile<Content> {
     try {
       if (!this.#files.existsSync(target)) return undefined;
       // The last process may have died between its write and its sync (I1).
-      const file = this.#files.openSync(target, "write");
-      try {
-        file.syncSync();
-      } finally {
-        file.closeSync();
-      }
+      syncFile(this.#files, target);
       bytes = this.#files.readFileSync(target);
     } catch (error) {
       throw ioError(error, "cannot read the stamps of stores", target);

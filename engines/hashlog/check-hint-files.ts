@@ -7,7 +7,7 @@
 
 import path from "node:path";
 import type { VerifyProblem } from "../engine.ts";
-import type { File, FileSystem } from "../storage/filesystem.ts";
+import { type File, type FileSystem, withFile } from "../storage/filesystem.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
 import { checksumFile, computeLocationSeed, createRecordBuffer } from "../storage/record.ts";
 import {
@@ -73,8 +73,7 @@ export function readHintCoveredBytes(
 ): number | undefined {
   const filePath = path.join(dir, formatHintName(id));
   if (!fileSystem.existsSync(filePath)) return undefined;
-  const file = fileSystem.openSync(filePath, "read");
-  try {
+  return withFile(fileSystem, filePath, "read", (file) => {
     const footAt = file.sizeSync() - HINT_FOOT_BYTES;
     const head = readUint32s(file, 0, HINT_HEAD_BYTES);
     if (footAt < HINT_HEAD_BYTES || head[0] !== HINT_MAGIC || head[1] !== HINT_FORMAT) {
@@ -89,9 +88,7 @@ export function readHintCoveredBytes(
       computeLocationSeed(id, footAt),
     );
     return foot[0] === 0 && foot[HINT_FOOT_WORDS] === checksum ? foot[1] : undefined;
-  } finally {
-    file.closeSync();
-  }
+  });
 }
 
 function areBlocksValid(file: File, footAt: number, id: number): boolean {
@@ -125,8 +122,7 @@ function checkLiveFile(
 ): LiveFileCheck {
   const filePath = path.join(dir, LIVE_NAME);
   if (!fileSystem.existsSync(filePath)) return {};
-  const file = fileSystem.openSync(filePath, "read");
-  try {
+  return withFile(fileSystem, filePath, "read", (file) => {
     const end = file.sizeSync() - 4;
     const head = readUint32s(file, 0, LIVE_HEAD_WORDS * 4);
     const isIntact =
@@ -156,9 +152,7 @@ function checkLiveFile(
       return { problem: "the file does not match the segments in the manifest; remove it" };
     }
     return { keys: head[4]! + head[5]! * 0x1_0000_0000 };
-  } finally {
-    file.closeSync();
-  }
+  });
 }
 
 function readSegmentFingerprint(
@@ -170,12 +164,9 @@ function readSegmentFingerprint(
   const filePath = path.join(dir, name);
   // A missing or truncated segment is reported separately.
   if (!fileSystem.existsSync(filePath)) return undefined;
-  const file = fileSystem.openSync(filePath, "read");
-  try {
-    return computeSegmentFingerprint(file, sizeBytes);
-  } finally {
-    file.closeSync();
-  }
+  return withFile(fileSystem, filePath, "read", (file) =>
+    computeSegmentFingerprint(file, sizeBytes),
+  );
 }
 
 /** Reads little-endian 32-bit words. Bytes past the end of the file read as zero. */

@@ -7,8 +7,7 @@ const claims = new Map<string, { readonly library: string; readonly engine: stri
 
 /** Call before loading `library`. Throws ENGINE_UNAVAILABLE if another one has that runtime. */
 export function claimRuntime(runtime: string, library: string, engine: string): void {
-  const claim = claims.get(runtime) ?? { library, engine };
-  claims.set(runtime, claim);
+  const claim = claims.getOrInsert(runtime, { library, engine });
   if (claim.library === library) return;
   throw new EngineError(
     "ENGINE_UNAVAILABLE",

@@ -42,7 +42,7 @@ import {
 } from "../engine.ts";
 import { readSettings } from "../options.ts";
 import { type ScanBounds, toScanBounds } from "../scan.ts";
-import type { File } from "../storage/filesystem.ts";
+import { type File, syncFile } from "../storage/filesystem.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
 import {
@@ -349,12 +349,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     this.commitPending();
     if (this.durability !== "os") return;
     this.guardFlushed();
-    const log = this.fileSystem.openSync(path.join(this.dataDir, WAL_FILE_NAME), "write");
-    try {
-      log.syncSync();
-    } finally {
-      log.closeSync();
-    }
+    syncFile(this.fileSystem, path.join(this.dataDir, WAL_FILE_NAME));
     this.#file.syncSync();
     this.fileSystem.syncDirSync(this.dataDir);
   }

@@ -10,6 +10,7 @@
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { corruption } from "../errors.ts";
+import { withFile } from "../storage/filesystem.ts";
 import { readReplaced, replaceFile } from "../storage/folder.ts";
 
 /** Its first line is `synced` or the boot id. Each further line names a log of an earlier open. */
@@ -59,8 +60,7 @@ export function checkNativeFile(
   problem: string,
 ): void {
   if (!fileSystem.existsSync(filePath)) return;
-  const file = fileSystem.openSync(filePath, "read");
-  try {
+  withFile(fileSystem, filePath, "read", (file) => {
     const sizeBytes = file.sizeSync();
     const offset = find((position, length) => {
       if (position >= sizeBytes) return Buffer.alloc(0);
@@ -68,7 +68,5 @@ export function checkNativeFile(
       return buffer.subarray(0, file.readSync(buffer, 0, length, position));
     });
     if (offset !== undefined) throw corruption(filePath, offset, problem);
-  } finally {
-    file.closeSync();
-  }
+  });
 }

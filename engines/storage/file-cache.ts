@@ -45,8 +45,7 @@ export function addToCache(fileSystem: FileSystem, file: File): File {
 
 function findCache(fileSystem: FileSystem): FileCache | undefined {
   if (fileSystem.cachedFilesMax === undefined) return undefined;
-  if (!caches.has(fileSystem)) caches.set(fileSystem, new FileCache(fileSystem));
-  return caches.get(fileSystem);
+  return caches.getOrInsertComputed(fileSystem, () => new FileCache(fileSystem));
 }
 
 function resolvePath(fileSystem: FileSystem, filePath: string): string {

@@ -1,7 +1,7 @@
 // Lists the files in a folder tree, using a FileSystem, which can list names but has no `stat`.
 
 import path from "node:path";
-import type { FileSystem } from "./filesystem.ts";
+import { type FileSystem, withFile } from "./filesystem.ts";
 import { SEAL_NAME } from "./folder.ts";
 
 /** Matches the folder's lock files and its seal, which hold no data. */
@@ -23,12 +23,7 @@ export function listDataFiles(fileSystem: FileSystem, dir: string): string[] {
 export function measureFiles(fileSystem: FileSystem, dir: string): Record<string, number> {
   const measure = (name: string): number => {
     try {
-      const file = fileSystem.openSync(name, "read");
-      try {
-        return file.sizeSync();
-      } finally {
-        file.closeSync();
-      }
+      return withFile(fileSystem, name, "read", (file) => file.sizeSync());
     } catch {
       return 0;
     }
@@ -53,12 +48,7 @@ export function isFolder(fileSystem: FileSystem, file: string): boolean {
 export function putFile(fileSystem: FileSystem, file: string, content: Uint8Array): void {
   fileSystem.makeDirSync(path.dirname(file));
   fileSystem.removeSync(file);
-  const opened = fileSystem.openSync(file, "create");
-  try {
-    opened.writeSync(content, 0, content.length, 0);
-  } finally {
-    opened.closeSync();
-  }
+  withFile(fileSystem, file, "create", (opened) => opened.writeSync(content, 0, content.length, 0));
 }
 
 const ZEROED_BLOCK = Buffer.alloc(4096);

@@ -121,3 +121,23 @@ export interface FileSystem {
   /** Throws EngineError ENGINE_LOCKED if any process holds the lock. */
   lockSync(dir: string): FolderLock;
 }
+
+/** Opens a file for the duration of `use`, which must be synchronous. */
+export function withFile<T>(
+  fileSystem: Pick<FileSystem, "openSync">,
+  path: string,
+  mode: OpenMode,
+  use: (file: File) => T,
+): T {
+  const file = fileSystem.openSync(path, mode);
+  try {
+    return use(file);
+  } finally {
+    file.closeSync();
+  }
+}
+
+/** Makes the content of an existing file durable. */
+export function syncFile(fileSystem: Pick<FileSystem, "openSync">, path: string): void {
+  withFile(fileSystem, path, "write", (file) => file.syncSync());
+}

@@ -12,7 +12,7 @@
 
 import path from "node:path";
 import { corruption, EngineError, ioError } from "../errors.ts";
-import { type FileSystem, type FolderLock, LOCK_NAME } from "./filesystem.ts";
+import { type FileSystem, type FolderLock, LOCK_NAME, withFile } from "./filesystem.ts";
 import { checksumBytes } from "./record.ts";
 
 export const MARKER_NAME = "ENGINE";
@@ -202,13 +202,10 @@ export function replaceFile(
 ): void {
   const temporary = path.join(dir, temporaryName);
   fileSystem.removeSync(temporary);
-  const file = fileSystem.openSync(temporary, "create");
-  try {
+  withFile(fileSystem, temporary, "create", (file) => {
     file.writeSync(bytes, 0, bytes.length, 0);
     file.syncSync();
-  } finally {
-    file.closeSync();
-  }
+  });
   const target = path.join(dir, name);
   fileSystem.renameSync(temporary, target);
   try {

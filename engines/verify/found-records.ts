@@ -538,8 +538,7 @@ class ValueFileSalvager {
 
   #recordLoss(key: Uint8Array, sequence: number): void {
     const { fileId, offset, valueLength } = this.#reader.pointer;
-    const gap = this.#gaps.get(fileId) ?? { offset, bytes: 0, records: [] };
-    this.#gaps.set(fileId, gap);
+    const gap = this.#gaps.getOrInsert(fileId, { offset, bytes: 0, records: [] });
     gap.offset = Math.min(gap.offset, offset);
     gap.bytes += recordBytes(key.length, valueLength);
     gap.records.push({ key, sequence: sequence || undefined, isDelete: false });

@@ -126,7 +126,7 @@ export class Losses {
     this.list.push({ file: path, offset, bytes, message, lost, hasNameless, ...bounds });
     if (gap.isKnown) return;
     if (from !== undefined || to !== undefined) {
-      this.#gapsWithRange.set(file, [...(this.#gapsWithRange.get(file) ?? []), located]);
+      this.#gapsWithRange.getOrInsert(file, []).push(located);
       return;
     }
     this.#unknownRecordsMax += gap.recordsMax ?? Number.POSITIVE_INFINITY;

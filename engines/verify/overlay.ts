@@ -18,6 +18,7 @@ import {
   type FolderLock,
   LOCK_NAME,
   type OpenMode,
+  withFile,
 } from "../storage/filesystem.ts";
 
 const PAGE_BYTES = 4096;
@@ -162,12 +163,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   #baseSize(file: string): number {
-    const opened = this.#base.openSync(file, "read");
-    try {
-      return opened.sizeSync();
-    } finally {
-      opened.closeSync();
-    }
+    return withFile(this.#base, file, "read", (opened) => opened.sizeSync());
   }
 }
 

@@ -11,7 +11,7 @@
 import path from "node:path";
 import { EngineError } from "../errors.ts";
 import { readTableMetadata } from "../lsm/table/table-file.ts";
-import type { FileSystem } from "../storage/filesystem.ts";
+import { type FileSystem, withFile } from "../storage/filesystem.ts";
 import { MANIFEST_NAME, type ManifestEntry, readManifest } from "../storage/manifest.ts";
 import { correctManifestEntries, decodeLatin1, parseReadableEntries } from "./damaged-manifest.ts";
 
@@ -94,12 +94,12 @@ export function recoverManifestEntries(fileSystem: FileSystem, dir: string): Kno
 function hasSequences(fileSystem: FileSystem, dir: string, name: string): boolean {
   const filePath = path.join(dir, name);
   if (!name.endsWith(".sst") || !fileSystem.existsSync(filePath)) return true;
-  const file = fileSystem.openSync(filePath, "read");
-  try {
-    return unlessDamaged(() => readTableMetadata(file, parseFileId(name))) !== undefined;
-  } finally {
-    file.closeSync();
-  }
+  return withFile(
+    fileSystem,
+    filePath,
+    "read",
+    (file) => unlessDamaged(() => readTableMetadata(file, parseFileId(name))) !== undefined,
+  );
 }
 
 /** Orders files as a manifest does: logs last, and otherwise oldest first. */

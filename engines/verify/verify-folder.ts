@@ -13,7 +13,7 @@ import { EngineError, ioError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { listBuiltInEngines } from "../registry.ts";
 import { listDataFiles } from "../storage/file-tree.ts";
-import { type FileSystem, LOCK_NAME } from "../storage/filesystem.ts";
+import { type FileSystem, LOCK_NAME, withFile } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, MARKER_NAME, readIdentity } from "../storage/folder.ts";
 import { LogWindow } from "../storage/log/log-file.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
@@ -192,24 +192,16 @@ function createNoMarkerError(dir: string, names: readonly string[]): EngineError
 function addFiles(coverage: Coverage, fileSystem: FileSystem, dir: string): number {
   let bytes = 0;
   for (const file of listDataFiles(fileSystem, path.resolve(dir))) {
-    const opened = fileSystem.openSync(file, "read");
-    try {
+    withFile(fileSystem, file, "read", (opened) => {
       coverage.add(file, opened.sizeSync());
       bytes += opened.sizeSync();
-    } finally {
-      opened.closeSync();
-    }
+    });
   }
   return bytes;
 }
 
 function findDataEnd(fileSystem: FileSystem, file: string): number {
-  const opened = fileSystem.openSync(file, "read");
-  try {
-    return new LogWindow(opened).dataEnd;
-  } finally {
-    opened.closeSync();
-  }
+  return withFile(fileSystem, file, "read", (opened) => new LogWindow(opened).dataEnd);
 }
 
 /** Describes a change that opening the folder would make, if it removes something. */

@@ -127,12 +127,10 @@ export function buildComparisonSets(
     for (const row of result.rows) {
       if (row.failure !== undefined || row.figures !== undefined) continue;
       const setKey = `${machine} ${getConditionsKey(row)} ${former.has(row)}`;
-      const groups = sets.get(setKey) ?? new Map();
-      sets.set(setKey, groups);
+      const groups = sets.getOrInsert(setKey, new Map());
       const subject = subjectByRow.get(row)!;
       const groupKey = JSON.stringify([subject.name, row.engineVersion]);
-      const group = groups.get(groupKey) ?? { subject, rows: [] };
-      groups.set(groupKey, group);
+      const group = groups.getOrInsert(groupKey, { subject, rows: [] });
       group.rows.push(row);
     }
   }

@@ -60,7 +60,7 @@ function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
   for (const set of sets) {
     const { cluster: _, target: __, ...row } = set.groups[0]!.rows[0]!;
     const key = `${set.machine} ${getConditionsKey({ ...row, cacheBytes: 0 })}`;
-    byWorkload.set(key, [...(byWorkload.get(key) ?? []), set]);
+    byWorkload.getOrInsert(key, []).push(set);
   }
   const workloads = [...byWorkload.values()];
   const named = workloads.map(([set]) => nameWorkloadConditions(set!.groups[0]!.rows[0]!));

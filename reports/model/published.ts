@@ -79,8 +79,8 @@ export function rowsToColumns(rows: readonly Row[]): Columns {
       const path = prefix + name.replaceAll("~", "~0").replaceAll("/", "~1");
       if (isRecord(value)) add(value, `${path}/`, rowIndex);
       else if (value !== undefined) {
-        if (!columns.has(path)) columns.set(path, new Array(rows.length).fill(null));
-        columns.get(path)![rowIndex] = value;
+        columns.getOrInsertComputed(path, () => new Array(rows.length).fill(null))[rowIndex] =
+          value;
       }
     }
   };

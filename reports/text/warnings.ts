@@ -188,7 +188,7 @@ function warnOfFailedRuns(result: Result, rowName: RowName): string[] {
   const byReason = new Map<string, string[]>();
   for (const row of result.rows) {
     if (row.failure === undefined) continue;
-    byReason.set(row.failure, [...(byReason.get(row.failure) ?? []), rowName(row)]);
+    byReason.getOrInsert(row.failure, []).push(rowName(row));
   }
   const opening = "Failed and excluded from comparisons:";
   // Reasons that contain measured values all differ, and these notes are never hidden.

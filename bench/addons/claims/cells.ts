@@ -52,9 +52,12 @@ export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[]
   ) => {
     const settings = new Map(Object.entries(given));
     const key = JSON.stringify([...settings]);
-    const cell = cells.get(key) ?? { settings, rows: [], engineNames, ...(split && { split }) };
-    cells.set(key, cell);
-    return cell;
+    return cells.getOrInsertComputed(key, () => ({
+      settings,
+      rows: [],
+      engineNames,
+      ...(split && { split }),
+    }));
   };
   for (const { engine, as = engine, workload, factors, split, moduleName } of planned) {
     const names = moduleName === undefined ? [] : [engine, moduleName];

@@ -242,9 +242,7 @@ export class ClaimChecker {
     // The variance of a computed metric (one that a model calculates, instead of a benchmark
     // measuring it) depends on its settings and can be zero, so pool only the compared cells.
     if (metric.computedBy !== undefined) return pool(compared);
-    const noise = this.#noises.get(metric.name) ?? pool(this.#cells);
-    this.#noises.set(metric.name, noise);
-    return noise;
+    return this.#noises.getOrInsertComputed(metric.name, () => pool(this.#cells));
   }
 }
 

@@ -67,7 +67,7 @@ export function listCases({ selectors, metric, test }: Claim, cells: readonly Ce
   for (const cell of chosen) {
     const first =
       [...seriesByFirstCell.keys()].find((other) => differsOnlyIn(cell, other, others)) ?? cell;
-    seriesByFirstCell.set(first, [...(seriesByFirstCell.get(first) ?? []), cell]);
+    seriesByFirstCell.getOrInsert(first, []).push(cell);
   }
   const getPosition = ({ settings }: Cell) => Number(settings.get(setting));
   const sign = kind === "falls" ? 1 : -1;

@@ -162,8 +162,7 @@ export function summarizeQuorumWaits(buckets: readonly WaitBucket[]): {
     missing -= countRequests(group);
     for (const { coordinator, replica, step, count, totalNs } of group.flatMap((b) => b.waits)) {
       const key = `${replica} ${step}`;
-      const sum = sums.get(key) ?? { replica, step, count: 0, totalNs: 0, coordinatorNs: {} };
-      sums.set(key, sum);
+      const sum = sums.getOrInsert(key, { replica, step, count: 0, totalNs: 0, coordinatorNs: {} });
       sum.count += weight * count;
       sum.totalNs += weight * totalNs;
       sum.coordinatorNs[coordinator] = (sum.coordinatorNs[coordinator] ?? 0) + weight * totalNs;

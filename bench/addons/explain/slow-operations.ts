@@ -176,9 +176,7 @@ export class SlowOperations {
   }
 
   #getEventLog(kind: string): PauseLog {
-    const log = this.#events.get(kind) ?? new PauseLog();
-    this.#events.set(kind, log);
-    return log;
+    return this.#events.getOrInsertComputed(kind, () => new PauseLog());
   }
 
   #readCoreWait(): void {

@@ -13,8 +13,7 @@ export function findWaitShares(profile: CpuProfile): Record<number, number> {
   const shares: Record<number, number> = {};
   for (const { id, callFrame, positionTicks } of profile.nodes) {
     if (positionTicks === undefined) continue;
-    const lines = linesByUrl.get(callFrame.url) ?? findWaitLines(callFrame.url);
-    linesByUrl.set(callFrame.url, lines);
+    const lines = linesByUrl.getOrInsertComputed(callFrame.url, () => findWaitLines(callFrame.url));
     let waitTicks = 0;
     let allTicks = 0;
     for (const { line, ticks } of positionTicks) {

@@ -53,8 +53,7 @@ export function loadClientHost(
   }
   const own = ownHosts.get(file);
   if (own !== undefined && own.revision >= revisionMin) return own;
-  if (!threadHosts.has(file)) threadHosts.set(file, loadThreadHost());
-  return threadHosts.get(file)!;
+  return threadHosts.getOrInsertComputed(file, () => loadThreadHost());
 }
 
 /**

@@ -45,8 +45,7 @@ export class SampleReplay {
   #readsToSkip = 0;
 
   static of(engine: CheckedEngine): SampleReplay {
-    if (!replays.has(engine)) replays.set(engine, new SampleReplay(engine));
-    return replays.get(engine)!;
+    return replays.getOrInsertComputed(engine, () => new SampleReplay(engine));
   }
 
   private constructor(engine: CheckedEngine) {

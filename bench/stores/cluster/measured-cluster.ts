@@ -287,11 +287,9 @@ export function computeQuorumNeedInCentre(
   operation: "read" | "write",
 ): QuorumRequirement {
   const key = JSON.stringify(replicas);
-  let placement = placements.get(key);
-  if (placement === undefined) {
-    placement = buildPlacement(createKeyspace({ name: "data", replicas }), replicas);
-    placements.set(key, placement);
-  }
+  const placement = placements.getOrInsertComputed(key, () =>
+    buildPlacement(createKeyspace({ name: "data", replicas }), replicas),
+  );
   const { keyspace, topology } = placement;
   return computeQuorumRequirement(consistency, {
     keyspace,

@@ -15,6 +15,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { syncFile } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import type { RepairedStore } from "../../../engines/verify/repair-store.ts";
 import type { FolderNote, FolderProblem } from "../../../engines/verify/verify-folder.ts";
@@ -155,12 +156,7 @@ function copyFile({ dir, out, target }: ClusterTask, relativePath: string): void
   const copy = path.join(out, relativePath);
   fs.copyFileSync(path.join(dir, relativePath), copy);
   if (path.basename(relativePath) === SETTINGS_NAME) redirectSettings(copy, dir, target);
-  const file = nodeFileSystem.openSync(copy, "write");
-  try {
-    file.syncSync();
-  } finally {
-    file.closeSync();
-  }
+  syncFile(nodeFileSystem, copy);
 }
 
 /** Redirects the data path in a node's settings to the new folder (step 3 of the file comment). */

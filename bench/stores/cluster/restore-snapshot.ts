@@ -13,7 +13,7 @@ import {
   type TreeOperations,
 } from "../../../cluster/snapshot/restore.ts";
 import { EngineError, ioError } from "../../../engines/errors.ts";
-import type { FolderLock } from "../../../engines/storage/filesystem.ts";
+import { type FolderLock, syncFile } from "../../../engines/storage/filesystem.ts";
 import { makeFolder } from "../../../engines/storage/folder.ts";
 import { nodeFileSystem as files, wallClockMs } from "../../../engines/storage/machine.ts";
 
@@ -59,11 +59,6 @@ function copyDurably(source: string, target: string): void {
   fs.copyFileSync(source, target, fs.constants.COPYFILE_FICLONE);
   // The snapshot may have been made read-only.
   fs.chmodSync(target, fs.statSync(target).mode | 0o600);
-  const file = files.openSync(target, "write");
-  try {
-    file.syncSync();
-  } finally {
-    file.closeSync();
-  }
+  syncFile(files, target);
   files.syncDirSync(path.dirname(target));
 }

@@ -199,10 +199,9 @@ export class MemoryGroups {
    * same cgroup.
    */
   getOrCreate(name: string): MemoryGroup | undefined {
-    if (this.#limitBytes === undefined) return undefined;
-    const group = this.#groups.get(name) ?? new MemoryGroup(this.#limitBytes);
-    this.#groups.set(name, group);
-    return group;
+    const limitBytes = this.#limitBytes;
+    if (limitBytes === undefined) return undefined;
+    return this.#groups.getOrInsertComputed(name, () => new MemoryGroup(limitBytes));
   }
 
   /**

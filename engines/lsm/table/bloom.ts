@@ -25,12 +25,7 @@ const bestProbes = new Map<number, number>();
  */
 export function getBloomProbeCount(bitsPerKey: number): number {
   if (bitsPerKey === 0) return 0;
-  let best = bestProbes.get(bitsPerKey);
-  if (best === undefined) {
-    best = findBestProbes(bitsPerKey);
-    bestProbes.set(bitsPerKey, best);
-  }
-  return best;
+  return bestProbes.getOrInsertComputed(bitsPerKey, () => findBestProbes(bitsPerKey));
 }
 
 function findBestProbes(bitsPerKey: number): number {

@@ -63,8 +63,7 @@ export class MemoryDisk {
     this.#mount = new MemoryMount({
       bootId: this.#bootId,
       identify: (file) => {
-        if (!this.#fileIds.has(file)) this.#fileIds.set(file, ++this.#fileIdCount);
-        return this.#fileIds.get(file)!;
+        return this.#fileIds.getOrInsertComputed(file, () => ++this.#fileIdCount);
       },
       names: this.#names,
       faults: this.#faults,

@@ -64,8 +64,7 @@ function nameVariants(name: string, lists: readonly (readonly string[])[]): Benc
   return names.map((variant, index) => {
     const conditions = [...lists[index]!, ...unset[index]!];
     const first = { name: variant, ...(conditions.length > 0 && { conditions }) };
-    if (!variants.has(variant)) variants.set(variant, first);
-    return variants.get(variant)!;
+    return variants.getOrInsert(variant, first);
   });
 }
 

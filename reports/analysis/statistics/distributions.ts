@@ -61,17 +61,8 @@ function findQuantile(
   degreesOfFreedom: number,
   computeP: (value: number) => number,
 ): number {
-  let cache = quantiles.get(probability);
-  if (cache === undefined) {
-    cache = new Map();
-    quantiles.set(probability, cache);
-  }
-  let quantile = cache.get(degreesOfFreedom);
-  if (quantile === undefined) {
-    quantile = bisectQuantile(probability, computeP);
-    cache.set(degreesOfFreedom, quantile);
-  }
-  return quantile;
+  const cache = quantiles.getOrInsertComputed(probability, () => new Map());
+  return cache.getOrInsertComputed(degreesOfFreedom, () => bisectQuantile(probability, computeP));
 }
 
 function bisectQuantile(probability: number, computeP: (value: number) => number): number {

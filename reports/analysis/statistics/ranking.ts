@@ -33,8 +33,9 @@ export function rank<Entry>(
   const comparisons = new Map([...entries.keys()].map((a) => [a, new Map<Entry, Comparison>()]));
   const comparePair = (a: Entry, b: Entry) => {
     const known = comparisons.get(a)!;
-    if (!known.has(b)) known.set(b, compare(entries.get(a)!, entries.get(b)!, pairOptions));
-    return known.get(b)!;
+    return known.getOrInsertComputed(b, () =>
+      compare(entries.get(a)!, entries.get(b)!, pairOptions),
+    );
   };
   const sign = better === "higher" ? -1 : 1;
   const allSamples = [...entries.values()];

@@ -46,8 +46,11 @@ export function buildFlameSpec(head: readonly Profile[], base: readonly Profile[
         return JSON.stringify(isComparison ? [name, file] : [name, file, line, layer]);
       });
       for (const { name, frames } of threads) {
-        const tree = trees.get(name) ?? { root: createNode(0), cpuNs: 0, tooDeepCount: 0 };
-        trees.set(name, tree);
+        const tree = trees.getOrInsertComputed(name, () => ({
+          root: createNode(0),
+          cpuNs: 0,
+          tooDeepCount: 0,
+        }));
         addFrames(tree, frames, { functions, keys, field, weight: 1 / profiles.length });
       }
     }
@@ -141,9 +144,7 @@ class FunctionTable {
   add(called: ProfiledFunction): number {
     const entry = { name: called.name, location: formatLocation(called), layer: called.layer };
     const key = JSON.stringify(entry);
-    const index = this.#indexes.get(key) ?? this.functions.push(entry) - 1;
-    this.#indexes.set(key, index);
-    return index;
+    return this.#indexes.getOrInsertComputed(key, () => this.functions.push(entry) - 1);
   }
 }
 

@@ -303,11 +303,11 @@ function renderNotes(set: ComparisonSet): Markup | undefined {
       // The other kinds are among the notes on the whole report.
       ...listNotesOfKind(group.rows, "description").map(({ text }) => text),
     ])) {
-      byNote.set(note, [...(byNote.get(note) ?? []), group.subject.name]);
+      byNote.getOrInsert(note, []).push(group.subject.name);
     }
     for (const sample of new Set(group.rows.flatMap((row) => row.errorSamples ?? []))) {
       const note = `error: ${sample}`;
-      byNote.set(note, [...(byNote.get(note) ?? []), group.subject.name]);
+      byNote.getOrInsert(note, []).push(group.subject.name);
     }
   }
   if (byNote.size === 0 && failed.length === 0) return undefined;

@@ -85,9 +85,7 @@ const traitsBySubject = new WeakMap<Subject["rows"], Trait[]>();
 
 /** Returns all that the name of a cluster or a database may have, beginning with its engine. */
 export function listTraits(subject: Subject): Trait[] {
-  const traits = traitsBySubject.get(subject.rows) ?? collectTraits(subject);
-  traitsBySubject.set(subject.rows, traits);
-  return traits;
+  return traitsBySubject.getOrInsertComputed(subject.rows, () => collectTraits(subject));
 }
 
 function collectTraits(subject: Subject): Trait[] {

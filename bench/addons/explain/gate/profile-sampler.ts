@@ -69,8 +69,7 @@ export class ProfileSampler {
           this.#problems.set(label, notes.join(" "));
           continue;
         }
-        const set = this.#sets.get(label) ?? { base: [], head: [] };
-        this.#sets.set(label, set);
+        const set = this.#sets.getOrInsert(label, { base: [], head: [] });
         set[side].push({ profile: this.#unifyFiles(profile, side), counters });
       }
     }

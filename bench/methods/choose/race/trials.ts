@@ -242,7 +242,7 @@ export class SideBySide {
     this.#reloads = false;
     const samples = new Map<string, TrialSample[]>();
     await this.#runRounds(limited, stopAfter(rounds), deadline, ({ engine: { name } }, sample) => {
-      samples.set(name, [...(samples.get(name) ?? []), sample]);
+      samples.getOrInsert(name, []).push(sample);
     });
     return new Map([...samples].filter(([, { length }]) => length === rounds));
   }

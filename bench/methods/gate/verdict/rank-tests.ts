@@ -83,9 +83,7 @@ interface TieGroup {
 function groupTies(a: readonly number[], b: readonly number[]): TieGroup[] {
   const counts = new Map<number, { inA: number; inB: number }>();
   const getGroup = (value: number) => {
-    const found = counts.get(value) ?? { inA: 0, inB: 0 };
-    counts.set(value, found);
-    return found;
+    return counts.getOrInsert(value, { inA: 0, inB: 0 });
   };
   for (const value of a) getGroup(value).inA++;
   for (const value of b) getGroup(value).inB++;
@@ -126,12 +124,9 @@ const untiedDistributions = new Map<string, Float64Array>();
 
 function getUntiedDistribution(sizeA: number, sizeB: number): Float64Array {
   const key = `${sizeA} ${sizeB}`;
-  let distribution = untiedDistributions.get(key);
-  if (distribution === undefined) {
-    distribution = computeUDistribution(new Array(sizeA + sizeB).fill(1), sizeA, sizeB, 1);
-    untiedDistributions.set(key, distribution);
-  }
-  return distribution;
+  return untiedDistributions.getOrInsertComputed(key, () =>
+    computeUDistribution(new Array(sizeA + sizeB).fill(1), sizeA, sizeB, 1),
+  );
 }
 
 /**
