@@ -17,7 +17,7 @@ import { describeUnknownName } from "../../workloads/nearest.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
-import { isModelFile } from "../addons/trace/model-file.ts";
+import { isModelFile } from "../system/input/model-file.ts";
 import { readInput } from "../system/input/input-file.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { isWorkloadFile } from "../system/input/workload-file.ts";

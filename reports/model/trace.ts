@@ -84,7 +84,7 @@ const cacheSchema = z.object({
 const savedModelSchema = z.object({
   file: z.string(),
   sizeBytes: z.int(),
-  /** The model's errors; workloads/traces/model/assess.ts defines the other fields. */
+  /** The model's errors; bench/addons/trace/model/assess.ts defines the other fields. */
   assessment: z.looseObject({ isPoor: z.boolean() }),
   /** The assessment in sentences. */
   findings: z.array(z.string()),

@@ -18,7 +18,7 @@ import { redactDocument } from "../../system/redaction.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { TraceOutcome, TraceStatus, TraceTask } from "./describe-file.ts";
 import { saveTraceReport } from "./files.ts";
-import { isModelFile } from "./model-file.ts";
+import { isModelFile } from "../../system/input/model-file.ts";
 import { formatTraceLines } from "./text.ts";
 
 const EXAMPLE = `

@@ -3,10 +3,10 @@
 
 import { formatCount } from "../../../reports/format.ts";
 import type { TraceDocument } from "../../../reports/model/trace.ts";
-import { describeTrace } from "../../../workloads/traces/description.ts";
-import { assessModel, describeAssessment } from "../../../workloads/traces/model/assess.ts";
-import { fitModel } from "../../../workloads/traces/model/fit.ts";
-import { formatModel } from "../../../workloads/traces/model/model.ts";
+import { describeTrace } from "./description.ts";
+import { assessModel, describeAssessment } from "./model/assess.ts";
+import { fitModel } from "./model/fit.ts";
+import { formatModel } from "./model/model.ts";
 import { loadTrace } from "../../system/input/trace-file.ts";
 
 export interface TraceTask {

@@ -1,7 +1,7 @@
 // Provides the operations that `--trace` names: those in a trace file, or those drawn from a model.
 
 import { WorkloadError } from "../../../workloads/errors.ts";
-import { generateTrace } from "../../../workloads/traces/model/generate.ts";
+import { generateTrace } from "../../addons/trace/model/generate.ts";
 import {
   isMonitorOutput,
   MONITOR_MAPPING,
@@ -12,7 +12,7 @@ import {
   TRACE_OPERATIONS_MAX,
 } from "../../../workloads/traces/operation-trace.ts";
 import { measureTrace, type TraceSize } from "../../../workloads/traces/trace-size.ts";
-import { isModelFile, readModel } from "../../addons/trace/model-file.ts";
+import { isModelFile, readModel } from "./model-file.ts";
 import { UsageError } from "../usage.ts";
 import { locateTrace } from "./piped-traces.ts";
 import { TextStream } from "./text-stream.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
-import { describeTrace } from "../../../workloads/traces/description.ts";
-import { fitModel } from "../../../workloads/traces/model/fit.ts";
-import { generateTrace } from "../../../workloads/traces/model/generate.ts";
-import { formatModel, parseModel } from "../../../workloads/traces/model/model.ts";
+import { describeTrace } from "../../../bench/addons/trace/description.ts";
+import { fitModel } from "../../../bench/addons/trace/model/fit.ts";
+import { generateTrace } from "../../../bench/addons/trace/model/generate.ts";
+import { formatModel, parseModel } from "../../../bench/addons/trace/model/model.ts";
 import { parseTrace } from "../../../workloads/traces/parse-trace.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { fuzz } from "../../support/fuzz.ts";

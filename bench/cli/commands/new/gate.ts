@@ -13,7 +13,7 @@ import {
 import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
 import { tryGit } from "../../../methods/gate/checkout/git.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { findBenchmarks } from "./benchmarks.ts";
+import { findBenchmarks } from "../../../addons/tools/new/benchmarks.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
 import {
   createPackageFiles,

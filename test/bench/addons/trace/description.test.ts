@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../workloads/random.ts";
-import { describeArrivals } from "../../../workloads/traces/description/arrivals.ts";
-import { LogHistogram } from "../../../workloads/traces/description/log-histogram.ts";
-import { describeTrace } from "../../../workloads/traces/description.ts";
-import { OperationTrace, UNKNOWN } from "../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../workloads/workload.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { describeArrivals } from "../../../../bench/addons/trace/description/arrivals.ts";
+import { LogHistogram } from "../../../../bench/addons/trace/description/log-histogram.ts";
+import { describeTrace } from "../../../../bench/addons/trace/description.ts";
+import { OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
+import { OperationKind } from "../../../../workloads/workload.ts";
 
 const { read, update, scan, delete: remove } = OperationKind;
 const KEY_BYTES = 4;

@@ -9,7 +9,7 @@
 //  4. The first candidate whose neighbour class is within its quota is taken, or else the one
 //     that exceeds it least.
 
-import type { Random } from "../../random.ts";
+import type { Random } from "../../../../workloads/random.ts";
 import {
   AccessHistory,
   DEPTH_CLASSES,

@@ -6,9 +6,9 @@ import {
   MODEL_FORMAT,
   parseModel,
   type TraceModel,
-} from "../../../workloads/traces/model/model.ts";
-import { readInput } from "../../system/input/input-file.ts";
-import { UsageError } from "../../system/usage.ts";
+} from "../../addons/trace/model/model.ts";
+import { readInput } from "./input-file.ts";
+import { UsageError } from "../usage.ts";
 
 /** Even an indented model in UTF-16 is far smaller. */
 const MODEL_BYTES_MAX = 2 ** 20;

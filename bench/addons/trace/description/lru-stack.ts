@@ -8,7 +8,7 @@
 //  2. A key that is put on top uses up its weight from the highest gaps. A cache that contains
 //     those gaps thus evicts nothing, and a smaller one does.
 
-import { ensureIndex } from "../growing-arrays.ts";
+import { ensureIndex } from "../../../../workloads/traces/growing-arrays.ts";
 
 /** The tree sums blocks of 32 slots, so it is small enough for the processor's cache. */
 const BLOCK_BITS = 5;

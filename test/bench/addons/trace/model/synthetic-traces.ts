@@ -1,8 +1,8 @@
 // Builds traces with known properties for the tests of models.
 
-import { Random } from "../../../../workloads/random.ts";
-import { OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
+import { Random } from "../../../../../workloads/random.ts";
+import { OperationTrace, UNKNOWN } from "../../../../../workloads/traces/operation-trace.ts";
+import { OperationKind } from "../../../../../workloads/workload.ts";
 
 type Step = [key: number | string, kind?: OperationKind, amount?: number];
 

@@ -1,6 +1,6 @@
 // Keeps the counts of a table's columns, in each row, close to given proportions.
 
-import type { Random } from "../../random.ts";
+import type { Random } from "../../../../workloads/random.ts";
 
 /** A column that cannot be served must not take all draws, so its credit is capped at this. */
 const CREDIT_ALLOWANCES_MAX = 3;

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { assessModel, describeAssessment } from "../../../../workloads/traces/model/assess.ts";
-import { fitModel } from "../../../../workloads/traces/model/fit.ts";
-import { formatModel, parseModel } from "../../../../workloads/traces/model/model.ts";
-import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
-import { parseTrace } from "../../../../workloads/traces/parse-trace.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
+import { assessModel, describeAssessment } from "../../../../../bench/addons/trace/model/assess.ts";
+import { fitModel } from "../../../../../bench/addons/trace/model/fit.ts";
+import { formatModel, parseModel } from "../../../../../bench/addons/trace/model/model.ts";
+import type { OperationTrace } from "../../../../../workloads/traces/operation-trace.ts";
+import { parseTrace } from "../../../../../workloads/traces/parse-trace.ts";
+import { OperationKind } from "../../../../../workloads/workload.ts";
 import { buildSkewedTrace, buildTrace, drawSkewed } from "./synthetic-traces.ts";
 
 const { read, update, scan } = OperationKind;

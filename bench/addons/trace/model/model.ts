@@ -3,13 +3,13 @@
 // actions.ts and sizes.ts. Rows and tables leave out their trailing zeros.
 
 import { z } from "zod";
-import { WorkloadError } from "../../errors.ts";
+import { WorkloadError } from "../../../../workloads/errors.ts";
 import {
   KEY_BYTES_MAX,
   TRACE_OPERATIONS_MAX,
   UNKNOWN,
   VALUE_BYTES_MAX,
-} from "../operation-trace.ts";
+} from "../../../../workloads/traces/operation-trace.ts";
 import { DEPTH_CLASSES, NEIGHBOUR_CLASSES, OFFSET_CLASSES } from "./access.ts";
 import { ACTION_COUNT, ACTION_ROWS, Action } from "./actions.ts";
 import { DEPTH_BINS_MAX } from "./depth-bins.ts";

@@ -2,9 +2,9 @@
 // depends on the previous one and on how long ago that was. So it knows whether writes go to the
 // keys that are read, and that a miss is soon followed by a write.
 
-import type { Random } from "../../random.ts";
-import { OperationKind } from "../../workload.ts";
-import { isWrite, type OperationTrace } from "../operation-trace.ts";
+import type { Random } from "../../../../workloads/random.ts";
+import { OperationKind } from "../../../../workloads/workload.ts";
+import { isWrite, type OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 
 export const Action = {
   hit: 0,

@@ -7,8 +7,8 @@
 import path from "node:path";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { findCriterionBenchmarks } from "./criterion.ts";
-import type { FoundBenchmarks, Repository } from "./repository.ts";
-import { renderStarterTemplate } from "./starter.ts";
+import type { FoundBenchmarks, Repository } from "../../../cli/commands/new/repository.ts";
+import { renderStarterTemplate } from "../../../cli/commands/new/starter.ts";
 
 /** Returns the benchmarks of each tool that the repository uses, with the preferred tool first. */
 export function findBenchmarks(repository: Repository): FoundBenchmarks[] {

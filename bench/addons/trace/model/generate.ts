@@ -1,15 +1,15 @@
 // Draws a trace from a model: first the key of each operation, then its action, and last the sizes,
 // which depend on how often each key and value turned out to be used.
 
-import { checkInteger, WorkloadError } from "../../errors.ts";
-import { Random } from "../../random.ts";
+import { checkInteger, WorkloadError } from "../../../../workloads/errors.ts";
+import { Random } from "../../../../workloads/random.ts";
 import {
   formatLeftOutPercent,
   MODEL_TRACE_FORMAT,
   OperationTrace,
   TRACE_OPERATIONS_MAX,
   UNKNOWN,
-} from "../operation-trace.ts";
+} from "../../../../workloads/traces/operation-trace.ts";
 import { Action, drawActions, isWriteAction, KIND_OF_ACTION } from "./actions.ts";
 import { type Accesses, drawKeys } from "./draw-keys.ts";
 import type { TraceModel } from "./model.ts";

@@ -1,6 +1,6 @@
 // Sorts the keys of a trace as a store does, by their bytes.
 
-import type { OperationTrace } from "../operation-trace.ts";
+import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
 
 export interface KeyOrder {
   /** The numbers of the keys that the operations use, in sorted order. */

@@ -3,7 +3,7 @@
 
 import path from "node:path";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { type FoundBenchmarks, GATE_DIR, type Repository } from "./repository.ts";
+import { type FoundBenchmarks, GATE_DIR, type Repository } from "../../../cli/commands/new/repository.ts";
 
 interface Target {
   readonly packageName: string;

@@ -1,7 +1,7 @@
 // Simulates the block cache of a store that keeps its records in sorted order.
 
-import { Random } from "../../random.ts";
-import { type OperationTrace, UNKNOWN } from "../operation-trace.ts";
+import { Random } from "../../../../workloads/random.ts";
+import { type OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
 import { Action, isWriteAction } from "./actions.ts";
 import { sortKeys } from "./key-order.ts";
 import { RecencyStack } from "./recency-stack.ts";

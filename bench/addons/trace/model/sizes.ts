@@ -6,8 +6,8 @@
 //  3. Generated items are ranked and cut in the same way, and share out the sizes of their tier by
 //     weight. So the bytes come out right even if the generated popularity is not the trace's.
 
-import type { Random } from "../../random.ts";
-import { UNKNOWN } from "../operation-trace.ts";
+import type { Random } from "../../../../workloads/random.ts";
+import { UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
 
 /** Pairs of a size, or UNKNOWN, and its weight. */
 export type SizeHistogram = [size: number, weight: number][];

@@ -1,6 +1,6 @@
 // Fits a model to a trace, in one pass for the keys and one for the sizes.
 
-import { type OperationTrace, UNKNOWN } from "../operation-trace.ts";
+import { type OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
 import {
   AccessHistory,
   DEPTH_CLASSES,
