@@ -71,7 +71,11 @@ const CORE_COMMANDS: CommandTable = {
     group: COMMAND_GROUPS.develop,
     summary: "generate a starter project: an engine, or a gate for CI",
     about: "generate a starter project: a custom engine, or a regression gate for CI",
-    load: async () => (await import("./commands/new/command.ts")).createNewCommand,
+    load: async () => {
+      const { createNewCommand } = await import("./commands/new/command.ts");
+      const planner = await findHook("gatePlanner");
+      return (context) => createNewCommand(context, planner);
+    },
   },
   conform: {
     group: COMMAND_GROUPS.develop,

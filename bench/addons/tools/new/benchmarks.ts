@@ -6,9 +6,10 @@
 
 import path from "node:path";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { findCriterionBenchmarks } from "./criterion.ts";
-import type { FoundBenchmarks, Repository } from "../../../cli/commands/new/repository.ts";
+import type { Repository } from "../../../cli/commands/new/repository.ts";
 import { renderStarterTemplate } from "../../../cli/commands/new/starter.ts";
+import { findCriterionBenchmarks } from "./criterion.ts";
+import type { FoundBenchmarks } from "./found.ts";
 
 /** Returns the benchmarks of each tool that the repository uses, with the preferred tool first. */
 export function findBenchmarks(repository: Repository): FoundBenchmarks[] {
@@ -38,7 +39,7 @@ function findGo(repository: Repository): FoundBenchmarks | undefined {
   return {
     description: `Go benchmarks in ${describeFiles(found)}`,
     toolchain: "go",
-    definitions: renderStarterTemplate("gate-go-modules.sh"),
+    definitions: renderStarterTemplate(path.join(import.meta.dirname, "gate-go-modules.sh")),
     build: formatCalls('-run "^$"'),
     command: formatCalls('-run "^$" -bench . -benchmem -benchtime 150ms'),
     format: "go",

@@ -3,7 +3,8 @@
 
 import path from "node:path";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import { type FoundBenchmarks, GATE_DIR, type Repository } from "../../../cli/commands/new/repository.ts";
+import { GATE_DIR, type Repository } from "../../../cli/commands/new/repository.ts";
+import type { FoundBenchmarks } from "./found.ts";
 
 interface Target {
   readonly packageName: string;

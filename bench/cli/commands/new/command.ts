@@ -9,7 +9,6 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
-import { FORMATS } from "../../../../reports/addons/tools/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
@@ -20,7 +19,7 @@ import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { createDriverStarter, LANGUAGES } from "./driver.ts";
 import { createEngineStarter } from "./engine.ts";
-import { createGateStarter, type GateStarterFlags } from "./gate.ts";
+import { createGateStarter, type GatePlanner, type GateStarterFlags } from "./gate.ts";
 import { dependsOnRingbench } from "./repository.ts";
 import { formatFileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
 import { packRingbench, type Tarball } from "./tarball.ts";
@@ -44,11 +43,7 @@ interface NewFlags {
   readonly language?: string;
 }
 
-interface NewGateFlags extends NewFlags, Omit<GateStarterFlags, "type" | "format"> {
-  readonly format?: string;
-}
-
-export function createNewCommand(context: CliContext): Command {
+export function createNewCommand(context: CliContext, planner?: GatePlanner): Command {
   const engine = new Command("engine")
     .description("create a project with an engine, its conformance test, a benchmark and CI")
     .argument("<dir>", "folder of the project; the engine is named after it")
@@ -61,14 +56,9 @@ export function createNewCommand(context: CliContext): Command {
     });
   const gate = new Command("gate")
     .description("add a performance gate to an existing repository")
-    .argument("<dir>", "root folder of the repository")
-    .option(
-      "--command <command>",
-      "shell command that runs your benchmark (default: detected for Go, Criterion, Vitest and " +
-        "tinybench)",
-    )
-    .option("--format <format>", `format of its results: ${FORMATS.join(", ")} (default: detected)`)
-    .option("--result-file <file>", "file that it writes its results to (default: standard output)")
+    .argument("<dir>", "root folder of the repository");
+  planner?.addFlags(gate);
+  gate
     .option(
       "--engine <file>",
       "engine module, relative to <dir> (default: generate an adapter if no benchmark is found)",
@@ -81,11 +71,9 @@ export function createNewCommand(context: CliContext): Command {
       "--type <type>",
       "generate an adapter of this type: module or commonjs (default: the repository's)",
     )
-    .action((dir: string, flags: NewGateFlags) => {
-      const format =
-        flags.format === undefined ? undefined : parseChoice("--format", flags.format, FORMATS);
-      const gateFlags = { ...flags, format, type: parseModuleType(flags) };
-      const plan = (tarball?: Tarball) => createGateStarter(dir, gateFlags, tarball);
+    .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
+      const gateFlags = { ...flags, type: parseModuleType(flags) };
+      const plan = (tarball?: Tarball) => createGateStarter(dir, gateFlags, tarball, planner);
       if (flags.from === undefined && dependsOnRingbench(dir)) writeProject(context, dir, plan());
       else createProject(context, dir, flags, plan);
     });

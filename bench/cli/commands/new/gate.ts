@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { Format } from "../../../../reports/addons/tools/formats.ts";
+import type { Command } from "commander";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import {
   describeWrongPebbleBranch,
@@ -13,7 +13,6 @@ import {
 import { findOwnEngine, type OwnEngine } from "../../../drivers/own-engine.ts";
 import { tryGit } from "../../../methods/gate/checkout/git.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { findBenchmarks } from "../../../addons/tools/new/benchmarks.ts";
 import { GATE_DIR, type Repository, readRepository, type Toolchain } from "./repository.ts";
 import {
   createPackageFiles,
@@ -32,7 +31,6 @@ const PACKAGE = {
   scripts: { gate: "sh gate.sh", ringbench: "cd .. && ringbench" },
 };
 const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
-const TOOLCHAIN_FILES = { rust: "Cargo.toml", node: "package.json" } as const;
 
 /** The pattern `./...` leaves out folders that have a go.mod (`go help packages`). */
 const GO_MODULE_FILE: StarterFile = {
@@ -58,14 +56,6 @@ const RESULTS_IGNORE_FILE: StarterFile = {
   content: "*\n!.gitignore\n",
 };
 
-const BENCHMARK_STEP = [
-  "# The change that adds the gate is compared with itself: its base may lack the benchmark.",
-  `if git cat-file -e HEAD^ && ! git cat-file -e HEAD^:${GATE_DIR}/gate.sh; then`,
-  '  echo "This change adds the gate, so it is compared with itself."; set -- --base HEAD',
-  "fi 2>/dev/null",
-  'npm run gate -- "$@"',
-].join("\n          ");
-
 /** Follows the step that runs the gate of a store, which explains a regression. */
 const UPLOAD_STEP = `      - name: Upload the flame graph of a regression
         if: failure()
@@ -79,14 +69,11 @@ const UPLOAD_STEP = `      - name: Upload the flame graph of a regression
 export interface GateStarterFlags {
   readonly engine?: string;
   readonly build?: string;
-  readonly command?: string;
-  readonly format?: Format | undefined;
-  readonly resultFile?: string;
   readonly type: ModuleType | undefined;
 }
 
 /** The parts in which the gate of a store differs from that of a project's own benchmark. */
-interface GatePlan {
+export interface GatePlan {
   /** The template of gate.sh, and its values. */
   readonly script: readonly [template: string, values: Readonly<Record<string, string>>];
   /** The adapter of a store. */
@@ -108,6 +95,16 @@ interface GatePlan {
   readonly notes: readonly string[];
 }
 
+/** How an add-on gates the benchmarks that a repository has already. */
+export interface GatePlanner {
+  addFlags(command: Command): void;
+  /** Returns undefined unless its flags name a benchmark. */
+  planGiven(repository: Repository, flags: GateStarterFlags): GatePlan | undefined;
+  /** Returns undefined if it finds no benchmark. */
+  planFound(repository: Repository, flags: GateStarterFlags): GatePlan | undefined;
+  readonly notFoundNote: string;
+}
+
 /** The parts of a gate that depend on where its ringbench is installed. */
 interface Installation extends Pick<Starter, "files" | "steps" | "notes"> {
   /** The folder of the package that depends on ringbench, relative to the repository. */
@@ -126,11 +123,11 @@ export function createGateStarter(
   dir: string,
   flags: GateStarterFlags,
   tarball: Tarball | undefined,
+  planner?: GatePlanner,
 ): Starter {
-  checkGateFlags(flags);
   const repository = readRepository(dir);
   const type = flags.type ?? (repository.manifest.type === "module" ? "module" : "commonjs");
-  const plan = planGate(repository, flags, type);
+  const plan = planner?.planGiven(repository, flags) ?? planGate(repository, flags, type, planner);
   const installation =
     tarball === undefined
       ? planReuse(repository, flags, type)
@@ -231,32 +228,12 @@ function needsIgnoreFile(dir: string): boolean {
   );
 }
 
-function checkGateFlags({ command, engine, type, format, resultFile }: GateStarterFlags): void {
-  if (command === undefined) {
-    if (format === undefined && resultFile === undefined) return;
-    const flag = format === undefined ? "--result-file" : "--format";
-    throw new UsageError(`${flag} describes the results of --command: add that flag`);
-  }
-  if (command.trim() === "") {
-    throw new UsageError("--command is empty: pass the shell command that runs your benchmark");
-  }
-  if (engine !== undefined || type !== undefined) {
-    const flag = engine === undefined ? "--type" : "--engine";
-    throw new UsageError(
-      `--command gates a benchmark of your own, and ${flag} a store: use only one of them`,
-    );
-  }
-}
-
-function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleType): GatePlan {
-  const { command } = flags;
-  if (command !== undefined) {
-    const toolchains = (["go", "rust", "node"] as const).filter((name) => {
-      if (name === "go") return findGoVersionFile(repository.files) !== undefined;
-      return repository.files.includes(TOOLCHAIN_FILES[name]);
-    });
-    return planBenchmarkGate(repository, { ...flags, command, toolchains, notes: [] });
-  }
+function planGate(
+  repository: Repository,
+  flags: GateStarterFlags,
+  type: ModuleType,
+  planner: GatePlanner | undefined,
+): GatePlan {
   if (flags.engine !== undefined || flags.type !== undefined) {
     return planStoreGate(repository, flags, type);
   }
@@ -266,23 +243,10 @@ function planGate(repository: Repository, flags: GateStarterFlags, type: ModuleT
   }
   const engine = findOwnEngine(repository);
   if (engine !== undefined) return planEngineGate(engine, flags);
-  const [found, ...others] = findBenchmarks(repository);
-  if (found === undefined) {
-    const plan = planStoreGate(repository, flags, type);
-    const note =
-      "Found no benchmark of Go, Criterion, Vitest or tinybench. To gate a benchmark of your " +
-      'own instead, remove these files and run `new gate` again with --command "COMMAND".';
-    return { ...plan, notes: [note, ...plan.notes] };
-  }
-  const notes = [
-    `Found ${found.description}. The gate runs:\n  ${found.command}`,
-    ...found.notes,
-    ...others.map(({ description, command }) => {
-      return `Also found ${description}, which the gate leaves out. To run them:\n  ${command}`;
-    }),
-  ];
-  const build = flags.build ?? found.build;
-  return planBenchmarkGate(repository, { ...found, build, toolchains: [found.toolchain], notes });
+  const found = planner?.planFound(repository, flags);
+  if (found !== undefined) return found;
+  const plan = planStoreGate(repository, flags, type);
+  return { ...plan, notes: [...(planner ? [planner.notFoundNote] : []), ...plan.notes] };
 }
 
 function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFlags): GatePlan {
@@ -305,44 +269,6 @@ function planEngineGate({ name, toolchain }: OwnEngine, { build }: GateStarterFl
       ...(isPebble ? [baseNote] : []),
     ],
   };
-}
-
-interface BenchmarkGateOptions extends Pick<GatePlan, "toolchains" | "notes"> {
-  readonly definitions?: string;
-  readonly command: string;
-  readonly build?: string | undefined;
-  readonly format?: Format | undefined;
-  readonly resultFile?: string;
-}
-
-function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions): GatePlan {
-  const { command, format, resultFile, toolchains, notes } = options;
-  const flags = [
-    ...(format === undefined ? [] : ["--format", format]),
-    ...(resultFile === undefined ? [] : ["--result-file", resultFile]),
-    ...["--fail-on", "regressed"],
-  ];
-  const values = {
-    definitions: options.definitions ?? "",
-    build: quoteEditable((options.build ?? inferBuildCommand(repository)) || "true"),
-    command: quoteEditable(command),
-    flags: flags.map(quoteShellArg).join(" "),
-  };
-  return {
-    script: ["gate-benchmark.sh", values],
-    omitsEngines: true,
-    toolchains,
-    run: BENCHMARK_STEP,
-    laterSteps: "",
-    guide: "gate-any-benchmark.md",
-    notes,
-  };
-}
-
-/** Quotes a command for the shell. Double quotes keep one that has single quotes readable. */
-function quoteEditable(command: string): string {
-  if (!command.includes("'")) return quoteShellArg(command);
-  return `"${command.replaceAll(/["$`\\]/g, "\\$&")}"`;
 }
 
 function planStoreGate(
@@ -389,13 +315,13 @@ function formatSetupSteps({ files }: Repository, { toolchains, buildsDriver }: G
 }
 
 /** A workspace requires the newest Go of all its modules (https://go.dev/doc/toolchain). */
-function findGoVersionFile(files: readonly string[]): string | undefined {
+export function findGoVersionFile(files: readonly string[]): string | undefined {
   const inRoot = ["go.work", "go.mod"].find((name) => files.includes(name));
   return inRoot ?? files.find((file) => file.endsWith("/go.mod"));
 }
 
 /** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
-function inferBuildCommand(repository: Repository): string {
+export function inferBuildCommand(repository: Repository): string {
   const build = repository.manifest.scripts?.build === undefined ? "" : "npm run build";
   return [inferInstallCommand(repository), build].filter(Boolean).join(" && ");
 }

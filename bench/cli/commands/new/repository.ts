@@ -2,7 +2,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { Format } from "../../../../reports/addons/tools/formats.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 
@@ -32,21 +31,6 @@ export interface Repository {
 }
 
 export type Toolchain = "go" | "rust" | "node";
-
-export interface FoundBenchmarks {
-  /** Completes the sentence "Found ...". */
-  readonly description: string;
-  readonly toolchain: Toolchain;
-  /** Lines of shell that export the variables which the commands use. */
-  readonly definitions?: string;
-  /** Undefined if the build follows from package.json. */
-  readonly build?: string;
-  /** Plain invocations, to which the gate can append the tool's filter. */
-  readonly command: string;
-  readonly format: Format;
-  readonly resultFile?: string;
-  readonly notes: readonly string[];
-}
 
 /** @throws UsageError when `dir` is not the root of a repository, or its package.json is invalid */
 export function readRepository(dir: string): Repository {

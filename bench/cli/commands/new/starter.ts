@@ -26,12 +26,12 @@ export interface Starter {
   readonly notes: readonly string[];
 }
 
-/** Reads a template from the `starters` folder, and replaces each `{{name}}` with its value. */
+/** Reads a template, relative to `starters`, and replaces each `{{name}}` with its value. */
 export function renderStarterTemplate(
   name: string,
   values: Readonly<Record<string, string>> = {},
 ): string {
-  const text = fs.readFileSync(path.join(import.meta.dirname, "starters", name), "utf8");
+  const text = fs.readFileSync(path.resolve(import.meta.dirname, "starters", name), "utf8");
   return text.replaceAll(/\{\{(\w+)\}\}/g, (_, key: string) => values[key]!);
 }
 

@@ -8,11 +8,12 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
-import { createEngineStarter } from "../../../../bench/cli/commands/new/engine.ts";
 import {
-  createGateStarter,
-  type GateStarterFlags,
-} from "../../../../bench/cli/commands/new/gate.ts";
+  type BenchmarkGateFlags,
+  TOOLS_PLANNER,
+} from "../../../../bench/addons/tools/new/planner.ts";
+import { createEngineStarter } from "../../../../bench/cli/commands/new/engine.ts";
+import { createGateStarter } from "../../../../bench/cli/commands/new/gate.ts";
 import { renderStarterTemplate, type Starter } from "../../../../bench/cli/commands/new/starter.ts";
 import { newDir } from "../new-dir.ts";
 import { cli } from "../run-cli.ts";
@@ -115,8 +116,8 @@ describe("new engine", () => {
 });
 
 describe("new gate", () => {
-  const createGate = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
-    createGateStarter(dir, { type: undefined, ...flags }, EMPTY_TARBALL);
+  const createGate = (dir: string, flags: Partial<BenchmarkGateFlags> = {}) =>
+    createGateStarter(dir, { type: undefined, ...flags }, EMPTY_TARBALL, TOOLS_PLANNER);
 
   test("adds files that git tracks despite .gitignore, and changes no existing file", async () => {
     const existingFiles = {
