@@ -4,11 +4,16 @@
 // add-on has only data and dynamic imports, and its code is loaded when a user asks for it.
 
 import type { RunSource } from "./cli/commands/gate/run-source.ts";
+import type { GatePlanner } from "./cli/commands/new/gate.ts";
 import type { ReportReader } from "./cli/commands/report/reader.ts";
 import type { CommandTable } from "./cli/program.ts";
+import type { ModelReader } from "./system/input/trace-source.ts";
 
 export interface Addon {
   readonly commands?: CommandTable;
   readonly runSource?: () => Promise<RunSource>;
   readonly reportReader?: () => Promise<ReportReader>;
+  readonly gatePlanner?: () => Promise<GatePlanner>;
+  /** Loads its code synchronously, because planning is synchronous. */
+  readonly traceModels?: () => ModelReader;
 }

@@ -515,6 +515,7 @@ export const BANS: readonly Ban[] = [
         reason: "loads optional packages, or reports that they are missing",
       },
       { path: "engines/storage/codecs/lz4.ts", reason: "loads a package whose binary is optional" },
+      { path: "bench/addons/trace/addon.ts", reason: "planning needs its models synchronously" },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
       {
         path: "reports/addons/charts/draw-charts.ts",

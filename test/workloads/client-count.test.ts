@@ -2,14 +2,14 @@
 
 import { deflateRawSync } from "node:zlib";
 import { expect, test } from "vitest";
+import { fitModel } from "../../bench/addons/trace/model/fit.ts";
+import { generateTrace } from "../../bench/addons/trace/model/generate.ts";
 import { createWorkloadByName, WORKLOAD_NAMES } from "../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import type { Store } from "../../workloads/steps/public.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
-import { fitModel } from "../../bench/addons/trace/model/fit.ts";
-import { generateTrace } from "../../bench/addons/trace/model/generate.ts";
 import { parseTrace } from "../../workloads/traces/parse-trace.ts";
 import { STRATA_MAX } from "../../workloads/traces/sampling.ts";
 import {

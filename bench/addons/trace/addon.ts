@@ -1,5 +1,7 @@
 // Describes recorded traffic, and saves and reads models of it.
 
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
 import type { Addon } from "../../addon.ts";
 import { COMMAND_GROUPS } from "../../cli/command-groups.ts";
 
@@ -11,5 +13,9 @@ export const TRACE_ADDON: Addon = {
       about: "describe recorded traffic, find the cache size it needs, and save a model",
       load: async () => (await import("./command.ts")).createTraceCommand,
     },
+  },
+  traceModels: () => {
+    const file = fileURLToPath(new URL("./model/reader.ts", import.meta.url));
+    return createRequire(import.meta.url)(file).readModel;
   },
 };

@@ -13,12 +13,12 @@ import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
 import { WorkThread } from "../../run/worker/work-thread.ts";
 import { parseBytes } from "../../spec/numbers.ts";
 import { checkReportFolder } from "../../system/folders.ts";
+import { isModelFile } from "../../system/input/model-file.ts";
 import { isPipe } from "../../system/input/piped-traces.ts";
 import { redactDocument } from "../../system/redaction.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { TraceOutcome, TraceStatus, TraceTask } from "./describe-file.ts";
 import { saveTraceReport } from "./files.ts";
-import { isModelFile } from "../../system/input/model-file.ts";
 import { formatTraceLines } from "./text.ts";
 
 const EXAMPLE = `

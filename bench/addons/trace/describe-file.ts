@@ -3,11 +3,11 @@
 
 import { formatCount } from "../../../reports/format.ts";
 import type { TraceDocument } from "../../../reports/model/trace.ts";
+import { loadTrace } from "../../system/input/trace-file.ts";
 import { describeTrace } from "./description.ts";
 import { assessModel, describeAssessment } from "./model/assess.ts";
 import { fitModel } from "./model/fit.ts";
 import { formatModel } from "./model/model.ts";
-import { loadTrace } from "../../system/input/trace-file.ts";
 
 export interface TraceTask {
   readonly file: string;

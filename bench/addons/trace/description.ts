@@ -1,11 +1,15 @@
 // Describes a trace by statistics that contain no key. Nothing is sampled.
 
+import { listExpiries } from "../../../workloads/traces/expiries.ts";
+import {
+  isWrite,
+  type OperationTrace,
+  UNKNOWN_SIZE_INDEX,
+} from "../../../workloads/traces/operation-trace.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { describeArrivals } from "./description/arrivals.ts";
 import { describeCache } from "./description/hit-ratios.ts";
 import { LogHistogram } from "./description/log-histogram.ts";
-import { listExpiries } from "../../../workloads/traces/expiries.ts";
-import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "../../../workloads/traces/operation-trace.ts";
 
 const GROWTH_POINTS = 20;
 

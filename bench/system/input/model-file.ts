@@ -1,14 +1,10 @@
-// Reads the file of a trace model, which `--trace` accepts in place of a trace.
+// Recognises the file of a trace model, which `--trace` accepts in place of a trace. An add-on
+// reads it.
 
 import fs from "node:fs";
-import { WorkloadError } from "../../../workloads/errors.ts";
-import {
-  MODEL_FORMAT,
-  parseModel,
-  type TraceModel,
-} from "../../addons/trace/model/model.ts";
 import { readInput } from "./input-file.ts";
-import { UsageError } from "../usage.ts";
+
+export const MODEL_FORMAT = "ringbench-trace-model";
 
 /** Even an indented model in UTF-16 is far smaller. */
 const MODEL_BYTES_MAX = 2 ** 20;
@@ -28,16 +24,5 @@ export function isModelFile(file: string, isNamedJson = /\.json$/i.test(file)): 
   } catch {
     // The reader of traces reports why the file cannot be read.
     return false;
-  }
-}
-
-/** Throws UsageError if the file is not a valid model. */
-export function readModel(file: string): TraceModel {
-  const text = readInput(file);
-  try {
-    return parseModel(text);
-  } catch (error) {
-    if (!(error instanceof WorkloadError)) throw error;
-    throw new UsageError(`${file}: ${error.message}`);
   }
 }

@@ -1,7 +1,6 @@
 // Provides the operations that `--trace` names: those in a trace file, or those drawn from a model.
 
 import { WorkloadError } from "../../../workloads/errors.ts";
-import { generateTrace } from "../../addons/trace/model/generate.ts";
 import {
   isMonitorOutput,
   MONITOR_MAPPING,
@@ -12,8 +11,10 @@ import {
   TRACE_OPERATIONS_MAX,
 } from "../../../workloads/traces/operation-trace.ts";
 import { measureTrace, type TraceSize } from "../../../workloads/traces/trace-size.ts";
-import { isModelFile, readModel } from "./model-file.ts";
+import { ADDONS } from "../../addons.ts";
 import { UsageError } from "../usage.ts";
+import { readInput } from "./input-file.ts";
+import { isModelFile } from "./model-file.ts";
 import { locateTrace } from "./piped-traces.ts";
 import { TextStream } from "./text-stream.ts";
 import { readTrace } from "./trace-file.ts";
@@ -24,6 +25,13 @@ export interface ModelDraw {
   /** The most keys to use. */
   readonly records: number;
 }
+
+/** Reads the text of a model. It and `draw` throw WorkloadError for an invalid one. */
+export type ModelReader = (text: string) => {
+  /** The size of the trace that the model was made from. */
+  readonly size: ModelDraw;
+  draw(size: ModelDraw, seed: number): OperationTrace;
+};
 
 /**
  * All stores and repeats get the same draw, as they get the same recorded trace. Another seed would
@@ -40,14 +48,10 @@ const TIMED_OPERATIONS_MIN = 1_000_000;
  */
 export function openTrace(file: string, draw?: ModelDraw): OperationTrace {
   const model = findModel(file);
-  if (model === undefined) return readLocated(file, readTrace);
-  const { operations, records } = draw ?? { operations: model.operations, records: model.keys };
-  try {
-    return generateTrace(model, { operations, records, seed: SEED });
-  } catch (error) {
-    if (!(error instanceof WorkloadError)) throw error;
-    throw new UsageError(`${file}: ${error.message}`);
-  }
+  return readLocated(
+    file,
+    (located) => model?.draw(draw ?? model.size, SEED) ?? readTrace(located),
+  );
 }
 
 /**
@@ -55,12 +59,17 @@ export function openTrace(file: string, draw?: ModelDraw): OperationTrace {
  * model. Throws UsageError for an invalid model.
  */
 export function readModelSize(file: string): ModelDraw | undefined {
-  const model = findModel(file);
-  return model && { operations: model.operations, records: model.keys };
+  return findModel(file)?.size;
 }
 
 function findModel(file: string) {
-  return readLocated(file, (located) => (isModelFile(located) ? readModel(located) : undefined));
+  return readLocated(file, (located) => {
+    if (!isModelFile(located)) return undefined;
+    const readModel = ADDONS.find(({ traceModels }) => traceModels)?.traceModels?.();
+    if (readModel !== undefined) return readModel(readInput(located));
+    const problem = `${located} is a model, whose add-on this copy of ringbench lacks`;
+    throw new UsageError(`${problem}; pass the trace itself, or install the complete package`);
+  });
 }
 
 /** Errors name the file that the user gave, and not the copy of a pipe. */
@@ -69,6 +78,7 @@ function readLocated<T>(file: string, read: (located: string) => T): T {
   try {
     return read(located);
   } catch (error) {
+    if (error instanceof WorkloadError) throw new UsageError(`${file}: ${error.message}`);
     if (error instanceof UsageError) error.message = error.message.replaceAll(located, () => file);
     throw error;
   }

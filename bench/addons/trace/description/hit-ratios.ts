@@ -5,8 +5,11 @@
 //  3. A delete, or the end of a TTL, frees the record's space at once.
 //  4. A get that finds no record misses at every size, and caches nothing. Scans bypass the cache.
 
+import {
+  type OperationTrace,
+  UNKNOWN_SIZE_INDEX,
+} from "../../../../workloads/traces/operation-trace.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
-import { type OperationTrace, UNKNOWN_SIZE_INDEX } from "../../../../workloads/traces/operation-trace.ts";
 import { LogHistogram } from "./log-histogram.ts";
 import { LruStack } from "./lru-stack.ts";
 

@@ -1,6 +1,7 @@
 // Fits a model to a trace, in one pass for the keys and one for the sizes.
 
 import { type OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
+import { MODEL_FORMAT } from "../../../system/input/model-file.ts";
 import {
   AccessHistory,
   DEPTH_CLASSES,
@@ -19,7 +20,7 @@ import {
 } from "./actions.ts";
 import { accumulateHits, fitDepthBins } from "./depth-bins.ts";
 import { type KeyOrder, measureDistinctBytes, sortKeys } from "./key-order.ts";
-import { MODEL_FORMAT, MODEL_VERSION, type TraceModel } from "./model.ts";
+import { MODEL_VERSION, type TraceModel } from "./model.ts";
 import { SizeCounter, toRank } from "./sizes.ts";
 
 /** Fits a model to the first `length` operations; the default is all. */

@@ -10,12 +10,12 @@ import {
   UNKNOWN,
   VALUE_BYTES_MAX,
 } from "../../../../workloads/traces/operation-trace.ts";
+import { MODEL_FORMAT } from "../../../system/input/model-file.ts";
 import { DEPTH_CLASSES, NEIGHBOUR_CLASSES, OFFSET_CLASSES } from "./access.ts";
 import { ACTION_COUNT, ACTION_ROWS, Action } from "./actions.ts";
 import { DEPTH_BINS_MAX } from "./depth-bins.ts";
 import { SIZE_BINS, TIER_COUNT } from "./sizes.ts";
 
-export const MODEL_FORMAT = "ringbench-trace-model";
 /** Version 2 added read-modify-writes and `leftOutShare`. */
 export const MODEL_VERSION = 2;
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../../workloads/random.ts";
 import { describeArrivals } from "../../../../bench/addons/trace/description/arrivals.ts";
 import { LogHistogram } from "../../../../bench/addons/trace/description/log-histogram.ts";
 import { describeTrace } from "../../../../bench/addons/trace/description.ts";
+import { Random } from "../../../../workloads/random.ts";
 import { OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 

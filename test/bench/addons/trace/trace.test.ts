@@ -3,11 +3,11 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { describeTraceTask } from "../../../../bench/addons/trace/describe-file.ts";
+import { parseModel } from "../../../../bench/addons/trace/model/model.ts";
 import { formatTraceLines } from "../../../../bench/addons/trace/text.ts";
 import { renderTracePage } from "../../../../reports/addons/trace/trace-page.ts";
 import { traceSchema } from "../../../../reports/model/trace.ts";
 import { toPlainText } from "../../../../reports/text/layout/table.ts";
-import { parseModel } from "../../../../bench/addons/trace/model/model.ts";
 import { cli, fakeCli } from "../../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-trace-"));

@@ -1,12 +1,12 @@
 import { deflateRawSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../../../workloads/random.ts";
 import { Action, listActions } from "../../../../../bench/addons/trace/model/actions.ts";
 import { simulateBlockMisses } from "../../../../../bench/addons/trace/model/block-cache.ts";
 import { fitModel } from "../../../../../bench/addons/trace/model/fit.ts";
 import { generateTrace } from "../../../../../bench/addons/trace/model/generate.ts";
 import { sortKeys } from "../../../../../bench/addons/trace/model/key-order.ts";
 import { RecencyStack } from "../../../../../bench/addons/trace/model/recency-stack.ts";
+import { Random } from "../../../../../workloads/random.ts";
 import type { OperationTrace } from "../../../../../workloads/traces/operation-trace.ts";
 import { forEachReuseDistance } from "../../../../../workloads/traces/reuse-distances.ts";
 import { OperationKind } from "../../../../../workloads/workload.ts";

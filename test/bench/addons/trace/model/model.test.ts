@@ -2,10 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { isModelFile, readModel } from "../../../../../bench/system/input/model-file.ts";
 import { fitModel } from "../../../../../bench/addons/trace/model/fit.ts";
 import { generateTrace } from "../../../../../bench/addons/trace/model/generate.ts";
 import { formatModel, parseModel } from "../../../../../bench/addons/trace/model/model.ts";
+import { readModel } from "../../../../../bench/addons/trace/model/reader.ts";
+import { isModelFile } from "../../../../../bench/system/input/model-file.ts";
+import { readModelSize } from "../../../../../bench/system/input/trace-source.ts";
 import { parseTrace } from "../../../../../workloads/traces/parse-trace.ts";
 import { OperationKind } from "../../../../../workloads/workload.ts";
 import { fuzz } from "../../../../support/fuzz.ts";
@@ -76,12 +78,14 @@ test("a model file is told from a trace, also as an editor saves it", () => {
   const edited = `\ufeff${JSON.stringify(model, undefined, 4).replaceAll("\n", "\r\n")}`;
   const attachment = save("model.txt", Buffer.from(edited, "utf16le"));
   expect(isModelFile(attachment)).toBe(true);
-  expect(readModel(attachment)).toEqual(model);
+  const size = { operations: model.operations, records: model.keys };
+  expect(readModel(formatModel(model)).size).toEqual(size);
+  expect(readModelSize(attachment)).toEqual(size);
   expect(isModelFile(save("trace.csv", "{user}:1,GET,10,1,8\n"))).toBe(false);
   expect(isModelFile(join(dir, "missing.json"))).toBe(false);
   const cut = save("cut.json", "{");
   expect(isModelFile(cut)).toBe(true);
-  expect(() => readModel(cut)).toThrow(`${cut}: trace model: the file is not valid JSON`);
+  expect(() => readModelSize(cut)).toThrow(`${cut}: trace model: the file is not valid JSON`);
 });
 
 test("a model of version 1 is drawn from as before, with a note on what it may lack", () => {
