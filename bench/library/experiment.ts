@@ -7,7 +7,6 @@ import {
   prepareExperiment,
 } from "../methods/experiment/method.ts";
 import type { Method } from "../run/benchmark.ts";
-import { findFormerCosts } from "../run/journal/resume.ts";
 import { parseExperiment } from "../spec/experiment-file.ts";
 import { withFileContext } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";
@@ -19,11 +18,7 @@ export function createMethod(
   { dir, keep, allowCommands }: Pick<ExperimentOptions, "dir" | "keep" | "allowCommands">,
 ): Method<ExperimentDetails> {
   return async (session) => {
-    const experiment = await withFileContext(undefined, () => {
-      return parseExperiment(serialize(spec), undefined, {
-        defaultCosts: findFormerCosts(session),
-      });
-    });
+    const experiment = await withFileContext(undefined, () => parseExperiment(serialize(spec)));
     // Check before planning, which loads the modules even if it later fails.
     checkCodeUnchanged(listCodeAndAddresses(experiment).code.map((engine) => ({ engine })));
     const options = { title: "Experiment", dir, keep, allowCommands };

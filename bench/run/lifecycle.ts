@@ -50,6 +50,7 @@ import type { BenchContext, MeasuredTrial } from "./context.ts";
 import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
 import type { JournalSession } from "./journal/journal-entry.ts";
+import { refuseOutdatedJournal } from "./journal/outdated-journal.ts";
 import { listUnplannedRuns, Resume } from "./journal/resume.ts";
 import { checkJournalVersions } from "./journal/store-versions.ts";
 import { Scheduler, type SchedulerOptions } from "./scheduler.ts";
@@ -326,8 +327,8 @@ function guardReportFolder(dir: string, { journal, plan: { runs } }: Benchmark<u
 type ResultLabels = Pick<ResultInputs, "argv" | "repeats" | "modules" | "traces" | "stages">;
 
 /**
- * Returns undefined, or rejects, as `Resume.open` does. Also rejects for an upgraded store, and for
- * rows from another machine or other code.
+ * Returns undefined, or rejects, as `Resume.open` does. Also rejects for an outdated journal, for
+ * an upgraded store, and for rows from another machine or other code.
  */
 async function openOutputFolder(
   benchmark: Benchmark<unknown>,
@@ -335,6 +336,8 @@ async function openOutputFolder(
   origin: JournalSession,
   labels: ResultLabels,
 ): Promise<Resume | undefined> {
+  if (benchmark.journal !== undefined && session.out !== undefined)
+    await refuseOutdatedJournal(session.out, origin.environment);
   const resume = Resume.open(benchmark, session, origin);
   if (resume === undefined) return undefined;
   let conflict = resume.findConflict(benchmark.journal!);

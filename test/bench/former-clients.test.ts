@@ -1,7 +1,6 @@
 // Goal: wherever rows of a release without `threads` meet newer ones, those whose clients ran
 // differently are not compared, and the others still are.
 
-import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { evaluateReproduction } from "../../bench/addons/claims/reevaluate.ts";
@@ -26,10 +25,8 @@ import type { Result, Row } from "../../reports/model/result.ts";
 import { createNote } from "../../reports/model/row/row-notes.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
-import { createFakeExecutor } from "../support/fake-executor.ts";
 import { createSiteResult, TestSite } from "./addons/publish/results.ts";
 import { newDir } from "./cli/new-dir.ts";
-import { cliWith } from "./cli/run-cli.ts";
 
 const ROW = makeRow({ intervals: 2 });
 const ONE_CLIENT = { concurrency: 1, loop: { kind: "closed", clients: 1 } } as const;
@@ -191,28 +188,4 @@ test("a site finds no change between old and new results, and says that they dif
   const question = Object.keys(site.readFiles()).find((name) => name.startsWith("q/"))!;
   expect(site.text(question)).toContain("No change point found");
   expect(site.text(question)).toContain("Not all results are comparable");
-});
-
-test("a journal's changed runs are measured again if others are left to measure", async () => {
-  const dir = newDir();
-  const file = path.join(dir, "study.yaml");
-  const out = path.join(dir, "out");
-  const workload = { name: "workloadc", records: 20, operations: 50 };
-  const load = { clients: [1, 4] };
-  fs.writeFileSync(file, JSON.stringify({ engine: "memory", repeat: 2, workload, load }));
-  const former = createFakeExecutor({ amendRow: ({ threads: _, ...row }) => row });
-  await cliWith(former, "run", file, "--out", out);
-  const resume = async () => {
-    const executor = createFakeExecutor();
-    const { exit, err } = await cliWith(executor, "run", file, "--out", out);
-    expect(exit, err).toBe(0);
-    return executor.trials.flatMap(({ runs }) => runs.map(({ clients }) => clients));
-  };
-  expect(await resume()).toEqual([]);
-  const journal = path.join(out, "runs.jsonl");
-  const lines = fs.readFileSync(journal, "utf8").split("\n");
-  const last = lines.findLastIndex((line) => line.includes('"concurrency":4'));
-  fs.writeFileSync(journal, lines.toSpliced(last, 1).join("\n"));
-  expect(await resume()).toEqual([4, 4]);
-  expect(await resume()).toEqual([]);
 });

@@ -1,9 +1,9 @@
-// Earlier releases simulated nodes without CPU costs. Their results, journals, saved commands and
+// Earlier releases simulated nodes without CPU costs. Their results, saved commands and
 // baselines continue so, and rows of different costs never mix.
 
 import fs from "node:fs";
 import path from "node:path";
-import { afterEach, expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli, fakeCli } from "../bench/cli/run-cli.ts";
@@ -13,8 +13,6 @@ const EXPERIMENT = {
   ...{ target: "sim", engine: "memory", cluster: { nodes: 3 } },
   workload: { name: "workloada", records: 20, operations: 60 },
 };
-
-afterEach(() => void vi.unstubAllEnvs());
 
 function prepare() {
   const dir = newDir();
@@ -42,18 +40,16 @@ async function listPlannedCosts(...args: string[]): Promise<unknown[]> {
   return [...new Set(runs.flatMap(({ cluster }) => (cluster ? (cluster.costs ?? "none") : [])))];
 }
 
-test("an old result and journal continue without costs, and a new journal does not", async () => {
+test("an old result is repeated without costs, and a journal keeps the default", async () => {
   const { dir, file, out } = prepare();
   const { rows } = await run(file, "--costs", "none", "--out", out);
   expect(rows).toMatchObject([{ withoutCosts: true }]);
   expect(await listPlannedCosts(file, "--out", out)).toEqual(["auto"]);
-  const { experiment, ...result } = parseResult(fs.readFileSync(`${out}/result.json`, "utf8"));
+  const result = parseResult(fs.readFileSync(`${out}/result.json`, "utf8"));
   const old = path.join(dir, "old.json");
   fs.writeFileSync(old, JSON.stringify({ ...result, experiment: EXPERIMENT }));
   expect(await listPlannedCosts(old)).toEqual(["none"]);
   expect(await listPlannedCosts(old, "--costs", "auto")).toEqual(["auto"]);
-  edit(path.join(out, "runs.jsonl"), /"knowsCosts":true,/);
-  expect(await run(file, "--out", out)).toMatchObject({ rows, experiment });
 });
 
 test("a result records its costs, and a journal the digest of a built-in profile", async () => {
@@ -106,11 +102,6 @@ test("a saved command without costs has none, and --save records them", async ()
   edit(file, / *costs: auto\n/);
   expect(await listCosts()).toBe("none");
   expect(await listCosts("--costs", "auto")).toBe("auto");
-});
-
-test("the gate can turn the default off for a base of an earlier release", async () => {
-  vi.stubEnv("RINGBENCH_COSTS", "none");
-  expect(await listPlannedCosts(prepare().file)).toEqual(["none"]);
 });
 
 test("--costs is refused for an experiment that simulates nothing", async () => {

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { hashCostProfile, loadCostProfile } from "../../bench/costs/profile.ts";
 import { captureEnvironment } from "../../bench/doctor/environment.ts";
 import { openEngine } from "../../engines/public.ts";
+import type { Row } from "../../reports/model/result.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { testWithEngine } from "../skips/engine-test.ts";
 import { reservePort } from "../support/free-port.ts";
@@ -123,8 +124,9 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/experiment": [
-    "an interrupted experiment resumes",
+    "an interrupted experiment resumes if it is from a7e8d31 on, and else shows its rows",
     async (out) => {
+      if (OUTDATED_JOURNALS.some((commit) => out.includes(commit))) return expectRowsShown(out);
       await adoptJournal(out);
       const before = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8");
       const { exit, err } = await cli("run", `${out}.yaml`, "--out", out);
@@ -155,6 +157,20 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
   nodes: ["a cluster started from its folder serves its records", expectServed],
 };
 
+const OUTDATED_JOURNALS = "c923738 c427453 6619346 a70c758 081efee 369c377 42e5245".split(" ");
+
+async function expectRowsShown(out: string): Promise<void> {
+  const read = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
+  const journal = read("runs.jsonl");
+  const { exit, err } = await cli("run", `${out}.yaml`, "--out", out);
+  expect(err).toMatch(/before a7e8d31.*use a new directory. The finished runs are in /);
+  expect([exit, read("runs.jsonl")]).toEqual([64, journal]);
+  const readRates = (rows: Row[]) => rows.map(({ opsPerSec }) => opsPerSec).sort();
+  const recorded = journal.match(/^\{"index":.*/gm)!.map((line) => JSON.parse(line).row);
+  expect(readRates(JSON.parse(read("result.json")).rows)).toEqual(readRates(recorded));
+  expect(await expectReport(out)).toContain("hashlog");
+}
+
 /**
  * A journal that names its machine and commit resumes only there. This checks that it is refused
  * unharmed, and then replaces only that description, and the hashes of the commit's built-in cost
@@ -163,7 +179,6 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
 async function adoptJournal(out: string): Promise<void> {
   const file = path.join(out, "runs.jsonl");
   const recorded = fs.readFileSync(file, "utf8");
-  if (!recorded.includes('"environment"')) return;
   const { err } = await cli("run", `${out}.yaml`, "--out", out);
   expect(err).toContain("contains runs from another machine or version");
   expect(fs.readFileSync(file, "utf8")).toBe(recorded);

@@ -1,8 +1,6 @@
-// `ringbench run` reuses the work of earlier releases: the journal of an interrupted experiment,
-// and kept stores (loaded stores that `--keep` saves for later runs). Journals identify a run by
-// the names, order and values of its fields, and kept stores by the keys of their description, so
-// none of these may change. Both also record the version of the package, and are deliberately not
-// reused by another version.
+// `ringbench run` reuses the work of earlier releases. It finds kept stores (loaded stores that
+// `--keep` saves for later runs) by the keys of their description, so none of these may change. A
+// journal from before a7e8d31 is not continued, but its rows are shown.
 //
 // Each archive in runs/ has two experiment files, and what its release wrote for them:
 //
@@ -33,7 +31,7 @@ function readRows(out: string): Result["rows"] {
 }
 
 describe.each(fs.readdirSync(ARCHIVES_DIR))("%s", (archive) => {
-  test("an interrupted experiment measures only the run missing from its journal", async () => {
+  test("an interrupted experiment is refused, and its finished runs are saved", async () => {
     const out = path.join(unpack(archive), "resumed");
     const lines = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8").split("\n");
     // The first line is the plan, and the last line is incomplete. A row's `part` is the name of
@@ -44,10 +42,9 @@ describe.each(fs.readdirSync(ARCHIVES_DIR))("%s", (archive) => {
 
     const executor = createFakeExecutor();
     const { exit, err } = await cliWith(executor, "run", `${out}.yaml`, "--out", out);
-    expect(exit, err).toBe(0);
-    expect(executor.trials.flatMap(({ runs }) => runs)).toMatchObject([{ clients: 3 }]);
+    expect([exit, executor.trials], err).toEqual([64, []]);
     const reported = new Map(readRows(out).map((row) => [row.factors?.part, row]));
-    expect(new Set(reported.keys())).toEqual(new Set([...recorded.keys(), "unfinished"]));
+    expect(new Set(reported.keys())).toEqual(new Set(recorded.keys()));
     for (const [part, row] of recorded) expect(reported.get(part)).toMatchObject(row);
   });
 

@@ -2,7 +2,6 @@
 
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
-import { withProperties } from "../../../reports/analysis/properties.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { openServedStore, type ServedStore } from "../../addons/databases/engines-store.ts";
@@ -38,7 +37,6 @@ import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { describeConfig } from "./config.ts";
 import { type ComparedStores, listComparedStores, withCounts } from "./experiment.ts";
-import { isLimitedByTime, takeLimitKeyword } from "./former-limits.ts";
 import { StoreLabels } from "./labels.ts";
 import { describePlan } from "./plan-text.ts";
 import {
@@ -48,6 +46,7 @@ import {
   withImpliedDefaults,
 } from "./spec.ts";
 import { AGEING_SUITE, dbBenchSuite } from "./suites.ts";
+import { isLimitedByTime, takeLimitKeyword } from "./time-limit.ts";
 import { expandWorkloadFlag } from "./workload-flag.ts";
 
 const LONGER_RUNS = { steady: "use --time 10s", fixed: "raise --records" };
@@ -181,7 +180,7 @@ async function compare(
 ) {
   const errors: Error[] = [];
   const failed: SkippedEngine[] = [];
-  const { partial, ...outcome } = await measurePlan(plan, scheduler, {
+  const { partial, rows, ...outcome } = await measurePlan(plan, scheduler, {
     execute,
     identify: labels.identify,
     label: labels.label,
@@ -191,10 +190,6 @@ async function compare(
       failed.push({ engine, reason: error.message });
       progress.reportSkipped(`skipping the remaining trials of ${engine}: ${error.message}`);
     },
-  });
-  // The journals of earlier releases lack the properties, so they are added only now.
-  const rows = outcome.rows.map((row, i) => {
-    return withProperties(row, outcome.runs[i]!.workload.properties);
   });
   const [failure = outcome.failure] = errors;
   const isOnlyLoss = outcome.haveOthersFinished;

@@ -7,7 +7,7 @@ import { loadCostProfile } from "../../costs/profile.ts";
 import { probeProcessorUs } from "../../costs/speed-probe.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { findFormerCosts } from "../../run/journal/resume.ts";
+import { findDefaultCosts } from "../../run/journal/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
 
@@ -62,9 +62,9 @@ function findProfileError(costs: string | undefined, engine: string): UsageError
   }
 }
 
-/** Replaces the default of `costs` if the command continues one of a release without costs. */
-export function withFormerCosts(spec: Spec, session: Session): Spec {
-  const costs = (spec.target ?? "sim") === "sim" ? findFormerCosts(session) : undefined;
+/** Replaces the default of `costs` if the command repeats a result without costs. */
+export function withDefaultCosts(spec: Spec, session: Session): Spec {
+  const costs = (spec.target ?? "sim") === "sim" ? findDefaultCosts(session) : undefined;
   return costs === undefined ? spec : { costs, ...spec };
 }
 

@@ -31,7 +31,7 @@ import { hashInputs } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
 import { checkRealRun } from "../../run/dry-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
-import { checkResumableFolder, readJournalPlan } from "../../run/journal/resume.ts";
+import { checkResumableFolder } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
@@ -43,7 +43,7 @@ import { describeSharedCores } from "./answer/confirm.ts";
 import { createDocument } from "./answer/document.ts";
 import { summarizeAnswers } from "./answer/result.ts";
 import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./answer/sizing.ts";
-import { reportMachineSpeed, withFormerCosts } from "./costs.ts";
+import { reportMachineSpeed, withDefaultCosts } from "./costs.ts";
 import { collectFindings, type Findings, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
@@ -80,7 +80,7 @@ export async function prepareQuorum(
   { dir, outputFlags, source, inspectCassandra: inspect = inspectCassandra }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
-  spec = withFormerCosts(withEngineGroups(spec, "engine"), session);
+  spec = withDefaultCosts(withEngineGroups(spec, "engine"), session);
   const given = completeSpec(spec);
   const cassandra = isCassandraAddress(given.target)
     ? await inspect(given.target, session.isDryRun)
@@ -104,9 +104,10 @@ export async function prepareQuorum(
   if (target !== "sim" && !cassandra) await checkEngines(representativeRuns, session);
   await checkEngineSettings(representativeRuns, target === "sim" ? os.tmpdir() : dataParent);
   for (const line of listWarnings(values, questions)) session.warn(line);
-  const { isSeparate, marker } = decideSharing(questions, session);
-  const planned = await Promise.all(questions.map((each) => planQuestion(each, isSeparate)));
-  const recorded = recordSpec(spec, questions, session);
+  const planned = await Promise.all(questions.map(planQuestion));
+  const recorded = recordSpec(spec, questions);
+  // Rows of shared clusters must not join those of a journal that has a cluster for each setting.
+  const sharing = representativeRuns.some(canShareCluster) && { sharesClusters: true };
   return {
     dataParent,
     spec: recorded,
@@ -118,7 +119,7 @@ export async function prepareQuorum(
       // The reasons why consistency levels were skipped.
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
-    journal: { spec: { ...recorded, ...identifyTraces(representativeRuns), ...marker } },
+    journal: { spec: { ...recorded, ...identifyTraces(representativeRuns), ...sharing } },
     describe: (scheduler) => describePlan(planned, scheduler),
     async measure(scheduler) {
       const isSized = needsSizing(questions);
@@ -170,15 +171,13 @@ function listCountedRuns(sizings: readonly Sizing[]): PlannedRun[] {
   return counted.map(({ question }) => question.run);
 }
 
-function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session) {
-  const begun = readJournalPlan(out);
-  const isFormer = begun !== undefined && !begun.knowsCosts && spec.costs === "none";
+function recordSpec(spec: Spec, questions: readonly Question[]) {
   const { target } = questions[0]!.run;
   return QUORUM_FIELDS.record(spec, {
     targets: [target],
     derived: {
       ...omitFileSizes(questions.map(({ source }) => source)),
-      // The journals of releases without this flag resume only if its default is not recorded.
+      // Its default is not recorded, because a journal resumes only with an equal spec.
       durability: undefined,
       // Only simulated runs have a latency model.
       ...(target !== "sim" && { latency: undefined }),
@@ -186,17 +185,7 @@ function recordSpec(spec: Spec, questions: readonly Question[], { out }: Session
       ...(spec.time && { operations: undefined }),
       ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
     },
-    // The journal of a release without costs resumes only with the spec that it has recorded.
-    replaced: isFormer ? { costs: undefined } : {},
   });
-}
-
-/** A journal without the marker is of a release that gave each setting a cluster of its own. */
-function decideSharing(questions: readonly Question[], { out }: Session) {
-  const begun = readJournalPlan(out)?.spec;
-  const isFormer = begun !== undefined && !("sharesClusters" in begun);
-  const isSeparate = isFormer || !questions.some(({ run }) => canShareCluster(run));
-  return { isSeparate, marker: isSeparate ? {} : { sharesClusters: true } };
 }
 
 /** A resumed run must not mix the rows of two recordings that had the same file name. */

@@ -16,14 +16,11 @@ export interface PlannedQuestion extends SurveyPlan {
   readonly sweep: Sweep;
 }
 
-export async function planQuestion(
-  question: Question,
-  isSeparate: boolean,
-): Promise<PlannedQuestion> {
+export async function planQuestion(question: Question): Promise<PlannedQuestion> {
   const plan = await planSurvey(question);
   const runs = plan.quorums.map(question.planRun);
   const scope = formatQuestionLabel(question);
-  return { ...plan, question, sweep: { runs, scope, repeats: question.repeats, isSeparate } };
+  return { ...plan, question, sweep: { runs, scope, repeats: question.repeats } };
 }
 
 export async function describePlan(

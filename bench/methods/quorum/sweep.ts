@@ -5,7 +5,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
 import { replaceSecrets } from "../../../reports/redaction/secrets.ts";
 import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
-import { deriveSeed, planSingleRun } from "../../plan/protocol.ts";
+import { deriveSeed } from "../../plan/protocol.ts";
 import { planSharedTrials, sumRounds } from "../../plan/rounds.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
@@ -41,8 +41,6 @@ export interface Sweep {
   readonly scope?: string;
   /** How often each run is measured, each time on a fresh cluster. Default: 1. */
   readonly repeats?: number;
-  /** Whether each run has a cluster of its own, even if it could share one. Default: false. */
-  readonly isSeparate?: boolean;
 }
 
 /** The first failure ends the sweep, since no quorum can be recommended from incomplete results. */
@@ -131,13 +129,13 @@ export interface SweepTrial extends TrialRequest {
 }
 
 /** Returns the trials of all repeats. */
-export function requestTrials({ runs, scope = "", repeats = 1, isSeparate }: Sweep): SweepTrial[] {
+export function requestTrials({ runs, scope = "", repeats = 1 }: Sweep): SweepTrial[] {
   const planRepeat = (repeat: number): PlannedTrial[] => {
     const repeated = runs.map((run) => {
       if (repeat === 1) return run;
       return { ...run, repeat, seed: deriveSeed("per-repeat", run.seed, repeat, 0) };
     });
-    return isSeparate ? repeated.map(planSingleRun) : planSharedTrials(repeated);
+    return planSharedTrials(repeated);
   };
   const trials = Array.from({ length: repeats }, (_, i) => planRepeat(i + 1)).flat();
   return trials.map((planned) => ({

@@ -20,7 +20,7 @@ import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
 import { SettingsValidator } from "../../plan/settings-validator.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { mergeConfigs } from "../../run/config.ts";
-import { findFormerCosts, findSeedRule } from "../../run/journal/resume.ts";
+import { findDefaultCosts, findSeedRule } from "../../run/journal/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { estimateLoadMs, estimateTrialMs } from "../../run/time/estimate.ts";
@@ -78,7 +78,7 @@ export async function prepareStart(
 ): Promise<Benchmark<StartDetails>> {
   const given = withEngineGroups(input);
   const spec = START_FIELDS.withDefaults<StartSpec>(given);
-  const costs = spec.costs ?? findFormerCosts(session) ?? "auto";
+  const costs = spec.costs ?? findDefaultCosts(session) ?? "auto";
   const experiment = await readPreset(costs);
   const seconds = parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 86_400 });
   const preset = readComparison(experiment, seconds);

@@ -4,7 +4,7 @@
 //   {"index":4,"row":{...}}               a completed run with its row; one line each
 //
 // A run's line also has `at`, the time when the run ended. The first run of each session (one
-// invocation of the command) also has `session`. Lines written by earlier releases have neither.
+// invocation of the command) also has `session`.
 //
 // If the experiment has changed, the new plan is appended, and the indexes in later lines refer to
 // that plan. Runs that are in both plans are not repeated. The other runs stay in the file, in case
@@ -41,14 +41,13 @@ import { isCompleteRow, listReusableEntries } from "../../addons/shards/attempts
 import { listBlocks, type Shard } from "../../addons/shards/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
-import { type CodeFile, listCodeHashes, listTraces } from "../../plan/user-code.ts";
+import { type CodeFile, listCodeHashes } from "../../plan/user-code.ts";
 import { getRingbenchVersion } from "../../system/package-info.ts";
 import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
 import { isSamePlan, JournalRedaction } from "./journal-redaction.ts";
 
 export const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
-const NEW_HEADER = { knowsCosts: true } as const;
 
 /** The indexes of a trial's runs in an experiment's plan or, in a journal with a spec, its name. */
 export type TrialKey = readonly number[] | string;
@@ -62,19 +61,17 @@ export type JournalPlan = (
   readonly shard?: Shard & { readonly build: string };
   /** For a shard: the hash of this machine's name. */
   readonly machine?: string;
-  /** Earlier releases had other rules, and did not record them. Their plans must stay the same. */
   readonly seeds?: SeedRule;
 };
 
-/** The first line of a journal. Releases that simulated no CPU costs did not set `knowsCosts`. */
-export type JournalHeader = Partial<JournalPlan> & { readonly knowsCosts?: true };
+export type JournalLine = PlanLine | RowLine | TrialLine;
 
 export class Journal {
   readonly #file: File;
   readonly #lock: FolderLock;
   readonly #redaction: JournalRedaction;
   readonly #rows = new Map<number | string, readonly Row[]>();
-  readonly #origins = new Map<Row, Origin | undefined>();
+  readonly #origins = new Map<Row, Origin>();
   /** The runs that a shard has recorded, in order. Undefined unless this is a shard's journal. */
   #shard: { readonly runs: readonly ExperimentRun[]; readonly entries: JournalEntry[] } | undefined;
   #sizeBytes = 0;
@@ -123,8 +120,8 @@ export class Journal {
       // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
       if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
-      const { knowsCosts }: JournalHeader = lines[0] ? JSON.parse(lines[0].text) : NEW_HEADER;
-      const header = { experiment: 1, ...origin, ...rule, knowsCosts, ...files };
+      // `knowsCosts` marks a journal that can be continued (outdated-journal.ts).
+      const header = { experiment: 1, ...origin, ...rule, knowsCosts: true, ...files };
       const plan = toRedactedJson({ ...header, runs, spec, shard });
       if (lines[0] !== undefined && !isFromSameVersion(lines[0], origin)) return undefined;
       const isSame = spec || shard ? isSamePlan(lines[0]?.text, plan) : hasCommonRun(lines, runs);
@@ -164,16 +161,9 @@ export class Journal {
     }
   }
 
-  /**
-   * Returns when and where a row was measured; undefined for a row written by an earlier release.
-   */
+  /** Returns when and where a row was measured; undefined if it is not in the journal. */
   findOrigin(row: Row): Origin | undefined {
     return this.#origins.get(row);
-  }
-
-  /** Whether the row was read from a line that does not record its origin. */
-  isOfEarlierRelease(row: Row): boolean {
-    return this.#origins.has(row) && this.#origins.get(row) === undefined;
   }
 
   /**
@@ -235,20 +225,17 @@ export class Journal {
     let session: JournalSession | undefined;
     let plan: string | undefined;
     let keys: ReadonlyMap<number, string> = new Map();
-    const parsed = lines.map(({ text }) => JSON.parse(text) as PlanLine | RowLine | TrialLine);
-    const known = [...parsed, { code }].flatMap((line) => ("code" in line && line.code) || []);
-    for (const [i, { text, endBytes }] of lines.entries()) {
-      const line = parsed[i]!;
+    for (const { text, endBytes } of lines) {
+      const line: JournalLine = JSON.parse(text);
       if ("runs" in line) {
         plan = text;
-        keys = computeRunKeys(line.runs, addTraceHashes(line, known));
+        keys = computeRunKeys(line.runs, line.code);
       } else {
         session = line.session ?? session;
         if ("key" in line) {
           this.#rows.set(line.key, line.rows);
           for (const row of line.rows) this.#origins.set(row, { session: session!, at: line.at });
-        } else if (this.#shard)
-          this.#shard.entries.push({ ...line, at: line.at!, session: session! });
+        } else if (this.#shard) this.#shard.entries.push({ ...line, session: session! });
         else rows.set(keys.get(line.index)!, { ...line, session });
       }
       this.#sizeBytes = endBytes;
@@ -262,10 +249,7 @@ export class Journal {
       const isVaried = Object.keys(factors).length > 0;
       const row = { ...measured, ...(isVaried && { factors }), ...(split && { split }) };
       this.#rows.set(index, [row]);
-      this.#origins.set(
-        row,
-        line.session && line.at ? { session: line.session, at: line.at } : undefined,
-      );
+      this.#origins.set(row, { session: line.session!, at: line.at });
     }
     return plan;
   }
@@ -282,7 +266,7 @@ export class Journal {
 
 interface RowLine {
   readonly index: number;
-  readonly at?: string;
+  readonly at: string;
   readonly session?: JournalSession | undefined;
   readonly row: Row;
 }
@@ -303,15 +287,10 @@ interface PlannedRuns {
 interface PlanLine extends PlannedRuns {
   readonly ringbench: string;
   readonly schemaVersion: number;
+  readonly knowsCosts?: true;
+  /** The flags by the name of their command, followed by the identities of its inputs. */
+  readonly spec?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   readonly shard?: Shard;
-}
-
-/** Earlier releases did not hash traces, so theirs are assumed to have the oldest known hash. */
-function addTraceHashes({ runs, code = [] }: PlanLine, known: readonly CodeFile[]): CodeFile[] {
-  const missing = listTraces(runs).filter((trace) => !code.some(({ path }) => path === trace));
-  const assumed = missing.flatMap((trace) => known.find(({ path }) => path === trace) ?? []);
-  // Those releases had the first mapping of Redis's commands.
-  return [...code, ...assumed.map(({ path, sha256 }) => ({ path, sha256 }))];
 }
 
 function isFromSameVersion(
@@ -334,7 +313,7 @@ function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): b
  * the user's code. It excludes the run's position in the plan, the seed derived from that position,
  * and which settings the plan varies. The seed of the first run represents the experiment's seed.
  */
-function computeRunKeys(
+export function computeRunKeys(
   runs: readonly ExperimentRun[],
   code: readonly CodeFile[] = [],
 ): Map<number, string> {

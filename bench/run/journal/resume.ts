@@ -3,7 +3,6 @@
 import fs from "node:fs";
 import path from "node:path";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
-import { hasFormerClients } from "../../../reports/analysis/client-method.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
@@ -14,7 +13,7 @@ import { removeFolders } from "../../system/process/resources.ts";
 import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { Benchmark, Session } from "../benchmark.ts";
-import { JOURNAL_NAME, Journal, type JournalHeader, type JournalPlan } from "./journal.ts";
+import { JOURNAL_NAME, Journal, type JournalPlan } from "./journal.ts";
 import type { JournalSession } from "./journal-entry.ts";
 import { JournalRedaction } from "./journal-redaction.ts";
 import {
@@ -30,19 +29,16 @@ export function checkResumableFolder(out: string | undefined): void {
   if (out === undefined || !Journal.isIn(nodeFileSystem, out)) checkReportFolder(out);
 }
 
-/** Returns the first line of the journal that a command would resume in this directory, if any. */
-export function readJournalPlan(out: string | undefined): JournalHeader | undefined {
-  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return undefined;
+/** Returns the runs of the first plan in the directory's journal, if it has one. */
+function readPlannedRuns(out: string | undefined): readonly PlannedRun[] {
+  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) return [];
   const bytes = nodeFileSystem.readFileSync(path.join(out, JOURNAL_NAME));
-  const [first = "", ...rows] = new TextDecoder().decode(bytes).split("\n").slice(0, -1);
+  const [first = ""] = new TextDecoder().decode(bytes).split("\n", 1);
   try {
-    const plan: JournalHeader = JSON.parse(first);
-    // A temporary journal without rows and without a result is replaced.
-    const isBlank = rows.length === 0 && !nodeFileSystem.existsSync(path.join(out, "result.json"));
-    return isBlank && plan.spec !== undefined ? undefined : plan;
+    return JSON.parse(first).runs ?? [];
   } catch {
     // `Journal.open` reports the damage.
-    return undefined;
+    return [];
   }
 }
 
@@ -54,7 +50,7 @@ export function listUnplannedRuns(runs: readonly PlannedRun[], out: string | und
   const identify = ({ target, engine, cluster, workload }: PlannedRun) => {
     return JSON.stringify([target, engine, cluster, workload]);
   };
-  const planned = new Set(readJournalPlan(out)?.runs?.map(identify));
+  const planned = new Set(readPlannedRuns(out).map(identify));
   return planned.size === 0 ? runs : runs.filter((run) => !planned.has(identify(run)));
 }
 
@@ -67,28 +63,18 @@ export function statFiles(paths: readonly string[]) {
 }
 
 /**
- * Returns the rule for the seeds. A result is repeated, and a journal resumed, with its own seeds.
+ * Returns the rule for the seeds. A result is repeated with its own seeds.
  *
  * @param former the rule of this command before results recorded their protocols
  */
-export function findSeedRule({ earlier, out }: Session, former: SeedRule): SeedRule {
-  const begun = readJournalPlan(out);
-  if (begun !== undefined) return begun.seeds ?? former;
+export function findSeedRule({ earlier }: Session, former: SeedRule): SeedRule {
   const isFormer = earlier && !earlier.protocols?.some(({ seeds }) => seeds === "per-repeat");
   return isFormer ? former : "per-repeat";
 }
 
-/**
- * Returns `none` if that replaces the default of `costs`, because the benchmark continues one of a
- * release without costs. Newer results record their costs, so the default does not affect them.
- */
-export function findFormerCosts({ earlier, out }: Pick<Session, "earlier" | "out">) {
-  const begun = readJournalPlan(out);
-  const mayBeSimulated = begun?.spec ?? begun?.runs?.some(({ target }) => target === "sim");
-  const isResumed = mayBeSimulated && !begun?.knowsCosts;
-  // The gate sets the variable if its other version is such a release.
-  const isFormer = isResumed || earlier !== undefined || process.env.RINGBENCH_COSTS === "none";
-  return isFormer ? "none" : undefined;
+/** A repeated result records its costs, unless its nodes had none. Returns undefined for others. */
+export function findDefaultCosts({ earlier }: Pick<Session, "earlier">): "none" | undefined {
+  return earlier && "none";
 }
 
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
@@ -96,23 +82,6 @@ function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object)
   if (saved === undefined) return true;
   if (plan.spec === undefined) return saved.kind === "experiment";
   return saved.partial && isSameRedacted(saved.experiment, spec);
-}
-
-/**
- * Makes the runs that an earlier release measured differently run again, unless no engine is left
- * to be measured beside them.
- */
-function discardFormerRows(
-  { out, journal }: OpenJournal,
-  { runs }: JournalPlan,
-  warn: Session["warn"],
-): void {
-  const former = journal.listRows().filter(hasFormerClients);
-  const isLeft = runs?.some(({ target, index }) => target === "engine" && !journal.find([index]));
-  if (former.length === 0 || isLeft === false) return;
-  journal.discard(new Set(former));
-  const problem = `--out ${out} contains runs whose clients an earlier release ran differently`;
-  warn(`${problem}; they are measured again`);
 }
 
 export class Resume {
@@ -136,7 +105,7 @@ export class Resume {
    */
   static open(
     { journal: plan, plan: { runs }, engines, spec }: Benchmark<unknown>,
-    { out, earlier, defer, warn }: Session,
+    { out, earlier, defer }: Session,
     session: JournalSession,
   ): Resume | undefined {
     if (plan === undefined || out === undefined) return undefined;
@@ -157,9 +126,8 @@ export class Resume {
     defer(() => resume.#close());
     // Another command may have written its own result to the journal's directory.
     if (!isOwnResult(readSavedResult(out), plan, spec)) checkReportFolder(out);
-    if (plan.shard === undefined && earlier !== undefined) checkRepeatJournal(open, earlier);
+    if (plan.shard === undefined && earlier !== undefined) checkRepeatJournal(open);
     journal.beginSession(session, wallClockMs);
-    if (resume.findConflict(plan) === undefined) discardFormerRows(open, plan, warn);
     return resume;
   }
 

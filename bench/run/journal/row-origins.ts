@@ -2,9 +2,8 @@
 // dates and environment from them.
 //
 // Invariants:
-//  I1. All rows of a result were measured on one machine with one version of the code. The only
-//      exception is rows from earlier releases, whose origin is unknown; the result warns about
-//      them. Shards apply this rule to each block instead (attempts.ts).
+//  I1. All rows of a result were measured on one machine with one version of the code. Shards
+//      apply this rule to each block instead (attempts.ts).
 //  I2. A repeat (a reproduction of an earlier result) contains only rows that were measured for it.
 //  I3. The dates and the environment of a result are derived from its rows, so they do not change
 //      when a resumed benchmark measures nothing.
@@ -12,11 +11,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { getResultAddress } from "../../../reports/analysis/address.ts";
-import { compareEnvironments, fingerprintRows } from "../../../reports/analysis/provenance.ts";
+import { compareEnvironments } from "../../../reports/analysis/provenance.ts";
 import { ReportError } from "../../../reports/model/document.ts";
 import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { getMachineKey } from "../../../reports/stored/conditions.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { Provenance } from "../benchmark.ts";
@@ -44,26 +42,14 @@ function createForeignRunsError(out: string): UsageError {
   );
 }
 
-/** Returns the completed rows, the sessions that measured them, and the rows without a session. */
-function readOrigins(journal: Journal) {
-  const done = journal.listRows();
-  const sessions = [...new Set(done.flatMap((row) => journal.findOrigin(row)?.session ?? []))];
-  return { done, sessions, unknown: done.filter((row) => journal.isOfEarlierRelease(row)) };
+/** Returns the sessions that measured the completed rows. */
+function listRowSessions(journal: Journal): JournalSession[] {
+  return [...new Set(journal.listRows().flatMap((row) => journal.findOrigin(row)?.session ?? []))];
 }
 
-/**
- * Throws UsageError if the rows in the journal would violate I2 (see the top of this file).
- *
- * @param original the result that is being repeated
- */
-export function checkRepeatJournal({ out, journal, session }: OpenJournal, original: Result): void {
-  const { sessions, unknown } = readOrigins(journal);
-  const originalFingerprints = new Set(fingerprintRows(original));
-  // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
-  // identical in any repeat.
-  const fingerprints = fingerprintRows({ ...original, kind: "engines", rows: unknown });
-  const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
-  if (isForeign || fingerprints.some((each) => originalFingerprints.has(each)))
+/** Throws UsageError if the rows in the journal would violate I2 (see the top of this file). */
+export function checkRepeatJournal({ out, journal, session }: OpenJournal): void {
+  if (listRowSessions(journal).some(({ repeats }) => repeats !== session.repeats))
     throw createForeignRunsError(out);
 }
 
@@ -72,16 +58,11 @@ export function findOriginConflict(
   { out, journal, session }: OpenJournal,
   { runs }: JournalPlan,
 ): string | undefined {
-  const { done, sessions, unknown } = readOrigins(journal);
-  const isFinished = done.length === runs?.length;
+  const sessions = listRowSessions(journal);
+  const isFinished = journal.listRows().length === runs?.length;
   const [newest, ...others] = isFinished ? sessions : [session, ...sessions];
   if (newest === undefined) return undefined;
-  const environments = others.map(({ environment }) => environment);
-  // After an upgrade the code always differs, so for rows of an earlier release only the machine is
-  // compared.
-  const saved = unknown.length > 0 ? readSavedResult(out)?.environment : undefined;
-  if (saved && getMachineKey(saved) !== getMachineKey(newest.environment)) environments.push(saved);
-  for (const environment of environments) {
+  for (const { environment } of others) {
     const differences = compareEnvironments(environment, newest.environment);
     if (differences.length === 0) continue;
     const list = differences.join("; ");
@@ -112,41 +93,27 @@ export function listSessions(origins: readonly Origin[]): NonNullable<Result["se
   }));
 }
 
-/** Returns when and where the rows were measured (I3). Call before the result is saved. */
+/** Returns when and where the rows were measured (I3). */
 export function computeRowProvenance(
-  resume: OpenJournal,
+  { journal, session: current }: OpenJournal,
   rows: readonly Row[],
   nowMs: number,
 ): Provenance {
-  const { out, journal, session: current } = resume;
   // The origin of rows that are not in the journal, because they were interrupted or could not be
   // written.
   const unsaved = { session: current, at: new Date(nowMs).toISOString() };
-  const known = rows.filter((row) => !journal.isOfEarlierRelease(row));
-  const origins = known.map((row) => journal.findOrigin(row) ?? unsaved);
+  const origins = rows.map((row) => journal.findOrigin(row) ?? unsaved);
   const sessions = listSessions(origins);
-  const unknownCount = rows.length - origins.length;
-  // For rows from an earlier release, the saved result is the only record of their origin.
-  const saved = unknownCount > 0 ? readSavedResult(out) : undefined;
-  const periods = [saved ?? [], sessions].flat();
   const environments = groupBySession(origins).map(([{ environment }]) => environment);
-  if (environments.length === 0) environments.push((saved ?? current).environment);
+  if (environments.length === 0) environments.push(current.environment);
   const warnings = new Set(environments.flatMap((each) => each.warnings));
-  if (unknownCount > 0 && (saved === undefined || sessions.length > 0)) {
-    warnings.add(formatUnknownOriginWarning(unknownCount));
-  }
-  const endsMs = periods.map(({ finishedAt }) => Date.parse(finishedAt));
+  const endsMs = sessions.map(({ finishedAt }) => Date.parse(finishedAt));
   return {
-    startedAtMs: Date.parse((periods[0] ?? current).startedAt),
+    startedAtMs: Date.parse((sessions[0] ?? current).startedAt),
     finishedAtMs: endsMs.length === 0 ? nowMs : Math.max(...endsMs),
     environment: { ...environments[0]!, warnings: [...warnings] },
     sessions,
   };
-}
-
-function formatUnknownOriginWarning(count: number): string {
-  const rows = count === 1 ? "1 row comes" : `${count} rows come`;
-  return `${rows} from an earlier release, which recorded no date, machine or commit for its runs`;
 }
 
 /**

@@ -1,5 +1,5 @@
-// Tests that compared stores share the seed of their repeat, and that results and journals of
-// earlier releases keep their own seeds.
+// Tests that compared stores share the seed of their repeat, and that results of earlier
+// releases keep their own seeds.
 
 import fs from "node:fs";
 import path from "node:path";

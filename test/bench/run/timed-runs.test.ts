@@ -107,18 +107,14 @@ test("a result is repeated with the limits that it had", async () => {
   expect(former.rows).toEqual(["readrandom 50"]);
 });
 
-test.each([
-  ["counted", " --operations 50", "readrandom 50"],
-  ["timed", "", "readrandom 2000"],
-])("a %s journal is resumed with the limits that it had", async (name, flags, expected) => {
-  // Earlier releases wrote the same journal without --operations as with its default.
-  const command = `${READS.replace("--repeat 1", "--repeat 2")} --out ${dir}/journal-${name}`;
+test("a timed journal is resumed with its time", async () => {
+  const command = `${READS.replace("--repeat 1", "--repeat 2")} --out ${dir}/journal`;
   const onRun = ({ repeat }: { repeat: number }) => {
     if (repeat === 2) throw new Error("planted");
   };
-  await cliWith(createFakeExecutor({ onRun }), ...`${command}${flags}`.split(" "));
+  await cliWith(createFakeExecutor({ onRun }), ...command.split(" "));
   const { rows, trials } = await measure(command);
-  expect(rows).toEqual([expected, expected]);
+  expect(rows).toEqual(["readrandom 2000", "readrandom 2000"]);
   expect(trials.filter(({ runs }) => runs[0]!.repeat === 1)).toEqual([]);
 });
 

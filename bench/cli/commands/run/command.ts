@@ -35,7 +35,7 @@ import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
-import { findFormerCosts } from "../../../run/journal/resume.ts";
+import { findDefaultCosts } from "../../../run/journal/resume.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/journal/row-origins.ts";
 import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
@@ -307,7 +307,7 @@ async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierRes
     ...(flags.repeat === undefined ? {} : { repeat }),
     store: flags.store,
     costs: flags.costs && normaliseCosts(flags.costs),
-    defaultCosts: findFormerCosts({ earlier, out: flags.out }),
+    defaultCosts: findDefaultCosts({ earlier }),
     ...(earlier && { text: await restoreExperiment(earlier) }),
   });
   const isSimulated = experiment.parts.some(({ targets }) => targets.includes("sim"));

@@ -129,7 +129,7 @@ describe("the nodes of earlier releases had no costs", () => {
   const SMALL = ["--n", "2", "--operations", "100"];
   const removeCosts = (file: string) => {
     const text = fs.readFileSync(file, "utf8");
-    fs.writeFileSync(file, text.replace(/,\s*("costs": ?"none"|"knowsCosts":true)/g, ""));
+    fs.writeFileSync(file, text.replace(/,\s*"costs": ?"none"/g, ""));
   };
   async function listCosts(...args: string[]) {
     const fake = createFakeExecutor();
@@ -137,16 +137,6 @@ describe("the nodes of earlier releases had no costs", () => {
     expect(exit, err).toBe(0);
     return fake.trials.map(({ runs }) => runs[0]!.cluster!.costs ?? "none");
   }
-
-  test("so their journal resumes without", async () => {
-    const out = path.join(newDir(), "out");
-    const onRun = ({ index }: PlannedRun) => void (index === 3 && process.emit("SIGINT"));
-    const args = ["quorum", ...SMALL, "--out", out];
-    await cliWith(createFakeExecutor({ onRun }), ...args, "--costs", "none");
-    expect((await cliWith(createFakeExecutor(), ...args)).err).toContain("another experiment");
-    for (const name of ["runs.jsonl", "result.json"]) removeCosts(path.join(out, name));
-    expect(new Set(await listCosts(...args))).toEqual(new Set(["none"]));
-  });
 
   test("so their result runs again without", async () => {
     const out = path.join(newDir(), "out");

@@ -160,38 +160,6 @@ describe("a journal", () => {
     const { exit, clusters } = await run(line);
     expect([exit, clusters.map(({ runs }) => runs[0]!.engine)]).toEqual([0, ["memory"]]);
   });
-
-  test("of a release without shared clusters resumes on separate ones", async () => {
-    const flags = "--target process --read-level ONE,QUORUM --write-level QUORUM";
-    const onRun = ({ engine }: PlannedRun) => {
-      if (engine === "lsm") throw new Error("planted");
-    };
-    await run(`quorum ${flags} --engine memory,lsm --operations 100 --out ${dir}/row`, { onRun });
-    const entry = JSON.parse(fs.readFileSync(`${dir}/row/runs.jsonl`, "utf8").split("\n")[1]!);
-    const { rounds: _, ...row } = entry.rows[0];
-    // Release 42e5245 wrote this first line, and this key.
-    const quorum = {
-      ...{ n: "3", "read-level": ["ONE", "QUORUM"], "write-level": "QUORUM", target: "process" },
-      ...{ workload: "write-read", engine: "memory", conflicts: "lww", records: "1000" },
-      ...{ operations: "300000", value: "100", clients: "64", seed: "1" },
-    };
-    const header = { experiment: 1, ringbench: "0.1.0", schemaVersion: 1, knowsCosts: true };
-    const key = "quorum 3157d8d312fde429c0341a6d701a701827c5c82d124b8d6b7b546c54870d6ed3";
-    const lines = [
-      { ...header, runs: [], spec: { quorum } },
-      { ...entry, key, rows: [row] },
-    ];
-    fs.mkdirSync(`${dir}/former`);
-    fs.writeFileSync(
-      `${dir}/former/runs.jsonl`,
-      lines.map((it) => `${JSON.stringify(it)}\n`).join(""),
-    );
-    const resumed = await run(`quorum ${flags} --operations 300000 --out ${dir}/former`);
-    expect(resumed.exit, resumed.err).toBe(0);
-    expect(resumed.clusters).toEqual([
-      { runs: [expect.objectContaining({ index: 1 })], rehearsal: [] },
-    ]);
-  });
 });
 
 describe("engines --nodes", () => {

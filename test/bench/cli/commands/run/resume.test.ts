@@ -44,7 +44,7 @@ function dropLastRun(out: string): void {
 
 /** Removes the fields that earlier releases did not record. */
 function makeLegacy(out: string): string {
-  const newerFields = ["at", "session", "sessions", "measuredAt", "measuredOn"];
+  const newerFields = ["knowsCosts", "at", "session", "sessions", "measuredAt", "measuredOn"];
   const strip = (line: string) => {
     return JSON.stringify(JSON.parse(line), (key, value) =>
       newerFields.includes(key) ? undefined : value,
@@ -64,20 +64,14 @@ function pickMeasured({ startedAt, finishedAt, environment, rows }: Result) {
   return { startedAt, finishedAt, environment, rows };
 }
 
-test.each([
-  ["this release", copyFinished],
-  ["an earlier release", () => makeLegacy(copyFinished())],
-])(
-  "a finished result of %s keeps its dates and environment on another machine",
-  async (_, prepare) => {
-    const out = prepare();
-    const before = readResult(out);
-    moveToOtherMachine();
-    expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
-    expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
-    expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
-  },
-);
+test("a finished result keeps its dates and environment on another machine", async () => {
+  const out = copyFinished();
+  const before = readResult(out);
+  moveToOtherMachine();
+  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+  expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
+  expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
+});
 
 test("a resumed result has a date for each row and session, also when published", async () => {
   const out = copyFinished();
@@ -104,11 +98,8 @@ test("a resumed result has a date for each row and session, also when published"
   expect(fingerprintRows(published)).toEqual(fingerprintRows(result));
 });
 
-test.each([
-  ["this release", copyFinished],
-  ["an earlier release", () => makeLegacy(copyFinished())],
-])("runs of %s are kept, but cannot be resumed on another machine", async (_, prepare) => {
-  const out = prepare();
+test("runs are kept, but cannot be resumed on another machine", async () => {
+  const out = copyFinished();
   const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
   const before = files();
   moveToOtherMachine();
@@ -132,18 +123,6 @@ test("environments differ by Node, commit or source changes, but not by load or 
   expect(compare({ loadAverage: 99, gitChanges: { "bench/presets/a.yaml": "1" } })).toEqual([]);
 });
 
-test("a journal of an earlier release resumes, with a warning about its rows", async () => {
-  const out = makeLegacy(copyFinished());
-  const { startedAt } = readResult(out);
-  dropLastRun(out);
-  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
-  const result = readResult(out);
-  expect(result).toMatchObject({ startedAt, sessions: [{ rowCount: 1 }] });
-  expect(result.environment.warnings.join()).toContain("1 row comes from an earlier release");
-  await fakeCli("run", FILE, "--out", out);
-  expect(readResult(out)).toEqual(result);
-});
-
 function removeResult(out: string): string {
   fs.rmSync(path.join(out, "result.json"));
   return out;
@@ -153,13 +132,21 @@ test.each([
   ["the folder of the original", () => FINISHED],
   ["a copy of that folder", copyFinished],
   ["a copy of the original's journal", () => removeResult(copyFinished())],
-  ["the original's journal in an earlier format", () => removeResult(makeLegacy(copyFinished()))],
 ])("a rerun does not reuse the rows in %s", async (_, prepare) => {
   const out = prepare();
   const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];
   const { exit, err } = await fakeCli("run", FINISHED, "--out", out);
   expect(err).toContain("a repeat must measure every run again; use a new directory");
   expect([exit, read(out, "runs.jsonl"), read(FINISHED, "result.json")]).toEqual([64, ...before]);
+});
+
+test("an outdated journal is refused, and neither it nor its result is changed", async () => {
+  const out = makeLegacy(copyFinished());
+  const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
+  const before = files();
+  const { exit, err } = await fakeCli("run", FILE, "--repeat", "3", "--out", out);
+  expect(err).toMatch(/before a7e8d31.*finish them with that release, or use a new directory/);
+  expect([exit, files()]).toEqual([64, before]);
 });
 
 test("an interrupted rerun resumes from its own rows", async () => {

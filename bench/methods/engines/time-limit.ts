@@ -1,9 +1,8 @@
-// In earlier releases, `engines --time` always had a number of operations too, by default that of
-// the records. A benchmark that resumes or repeats one of theirs must do the same work.
+// Decides whether the time of `engines` is the only limit of a run. A stored result or a saved
+// command may also have had a number of operations, by default that of the records.
 
 import { isSteadyWorkload } from "../../../workloads/catalogue.ts";
 import type { Session } from "../../run/benchmark.ts";
-import { readJournalPlan } from "../../run/journal/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import type { CommandSettings } from "../../spec/table.ts";
 
@@ -11,15 +10,11 @@ import type { CommandSettings } from "../../spec/table.ts";
 export function isLimitedByTime(
   { workload: [workload] }: CommandSettings,
   benchmarks: readonly string[],
-  { out, earlier, warn }: Pick<Session, "out" | "earlier" | "warn">,
+  { earlier }: Pick<Session, "earlier">,
 ): boolean {
   if (workload!.time === undefined || workload!.operations !== undefined) return false;
   if (!benchmarks.some(isSteadyWorkload)) return false;
-  if (earlier !== undefined) return "timedBenchmarks" in earlier.config;
-  const begun = readJournalPlan(out)?.spec;
-  if (begun === undefined || "isTimed" in begun) return true;
-  warn(`the runs in ${out} were begun with a limit on operations, which therefore still applies`);
-  return false;
+  return earlier === undefined || "timedBenchmarks" in earlier.config;
 }
 
 /**
