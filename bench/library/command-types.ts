@@ -3,8 +3,66 @@
 
 import type { OneOrMore } from "./spec-types.ts";
 
+interface CommonSpec {
+  /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
+  readonly withCode?: boolean | undefined;
+  /**
+   * --durability <level>: durability of an acknowledged write on each replica: memory, os, group,
+   * sync (default: os)
+   */
+  readonly durability?: OneOrMore<string | number> | undefined;
+  /**
+   * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:
+   * none)
+   */
+  readonly memory?: OneOrMore<string | number> | undefined;
+  /** --cold: measure without warm-up, and with the store's files evicted from the page cache */
+  readonly cold?: boolean | undefined;
+  /** --batch <n>: keys that each write commits atomically (default: 1) */
+  readonly batch?: OneOrMore<string | number> | undefined;
+  /** --multi-get <n>: keys that each read gets in one call (default: 1) */
+  readonly multiGet?: OneOrMore<string | number> | undefined;
+  /** --misses <share>: share of the keys of reads that do not exist, such as 90% (default: 0%) */
+  readonly misses?: OneOrMore<string | number> | undefined;
+  /**
+   * --key-shape <shape>: keys are padded numbers, random like hashes, or rising like timestamps:
+   * padded, random, rising (default: padded)
+   */
+  readonly keyShape?: OneOrMore<string | number> | undefined;
+  /**
+   * --scan-mode <mode>: scans stay within a prefix, go backwards, or read only keys: prefix,
+   * reverse, keys, or several, such as prefix+reverse (default: plain)
+   */
+  readonly scanMode?: OneOrMore<string | number> | undefined;
+  /**
+   * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
+   * workload file
+   */
+  readonly property?: OneOrMore<string | number> | undefined;
+  /**
+   * --think-time <time>: pause between a response and the client's next operation, such as 5ms
+   * (default: none)
+   */
+  readonly thinkTime?: OneOrMore<string | number> | undefined;
+  /**
+   * --rate <ops>: operations per second, regardless of how fast the store responds (default: none)
+   */
+  readonly rate?: OneOrMore<string | number> | undefined;
+  /**
+   * --arrivals <law>: arrival process when a rate is set: constant or poisson (default: constant)
+   */
+  readonly arrivals?: OneOrMore<string | number> | undefined;
+  /**
+   * --wait-for-compactions: writes wait until no compaction is due, to measure amplification in a
+   * steady state
+   */
+  readonly waitForCompactions?: boolean | undefined;
+  /** --seed <n>: determines the order of the runs, and all random choices in them (default: 1) */
+  readonly seed?: OneOrMore<string | number> | undefined;
+}
+
 /** The flags of `ringbench choose`, in camel case. */
-export interface ChooseSpec {
+export interface ChooseSpec extends CommonSpec {
   /** --workload <name,...>: a name, YCSB file, workload file, trace or model */
   readonly workload?: OneOrMore<string | number> | undefined;
   /** --reads <share>: single-record reads, such as 80% */
@@ -57,8 +115,6 @@ export interface ChooseSpec {
   readonly seconds?: OneOrMore<string | number> | undefined;
   /** --deadline <time>: total time, such as 5min; gives the best answer so far */
   readonly deadline?: OneOrMore<string | number> | undefined;
-  /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
-  readonly withCode?: boolean | undefined;
   /**
    * --read-level <level>: consistency level of reads, using the database's own name for it
    * (default: the first level that the database supports)
@@ -70,76 +126,23 @@ export interface ChooseSpec {
    */
   readonly writeLevel?: OneOrMore<string | number> | undefined;
   /**
-   * --durability <level>: durability of an acknowledged write on each replica: memory, os, group,
-   * sync (default: os)
-   */
-  readonly durability?: OneOrMore<string | number> | undefined;
-  /**
    * --cache <bytes>: memory for caches and write buffers, shared by all nodes (default: a quarter
    * of --memory, or 32MiB)
    */
   readonly cache?: OneOrMore<string | number> | undefined;
   /**
-   * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:
-   * none)
-   */
-  readonly memory?: OneOrMore<string | number> | undefined;
-  /** --cold: measure without warm-up, and with the store's files evicted from the page cache */
-  readonly cold?: boolean | undefined;
-  /**
    * --compression-ratio <ratio>: compressed size / original size of values, from 0 to 1
    * (incompressible) (default: 0.5)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
-  /** --batch <n>: keys that each write commits atomically (default: 1) */
-  readonly batch?: OneOrMore<string | number> | undefined;
-  /** --multi-get <n>: keys that each read gets in one call (default: 1) */
-  readonly multiGet?: OneOrMore<string | number> | undefined;
-  /** --misses <share>: share of the keys of reads that do not exist, such as 90% (default: 0%) */
-  readonly misses?: OneOrMore<string | number> | undefined;
-  /**
-   * --key-shape <shape>: keys are padded numbers, random like hashes, or rising like timestamps:
-   * padded, random, rising (default: padded)
-   */
-  readonly keyShape?: OneOrMore<string | number> | undefined;
-  /**
-   * --scan-mode <mode>: scans stay within a prefix, go backwards, or read only keys: prefix,
-   * reverse, keys, or several, such as prefix+reverse (default: plain)
-   */
-  readonly scanMode?: OneOrMore<string | number> | undefined;
-  /**
-   * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
-   * workload file
-   */
-  readonly property?: OneOrMore<string | number> | undefined;
   /** --clients <n>: logical clients (default: 1) */
   readonly clients?: OneOrMore<string | number> | undefined;
   /** --cores <n>: number of load generators that the clients are divided among (default: one) */
   readonly cores?: OneOrMore<string | number> | undefined;
-  /**
-   * --think-time <time>: pause between a response and the client's next operation, such as 5ms
-   * (default: none)
-   */
-  readonly thinkTime?: OneOrMore<string | number> | undefined;
-  /**
-   * --rate <ops>: operations per second, regardless of how fast the store responds (default: none)
-   */
-  readonly rate?: OneOrMore<string | number> | undefined;
-  /**
-   * --arrivals <law>: arrival process when a rate is set: constant or poisson (default: constant)
-   */
-  readonly arrivals?: OneOrMore<string | number> | undefined;
-  /**
-   * --wait-for-compactions: writes wait until no compaction is due, to measure amplification in a
-   * steady state
-   */
-  readonly waitForCompactions?: boolean | undefined;
-  /** --seed <n>: determines the order of the runs, and all random choices in them (default: 1) */
-  readonly seed?: OneOrMore<string | number> | undefined;
 }
 
 /** The flags of `ringbench quorum`, in camel case. */
-export interface QuorumSpec {
+export interface QuorumSpec extends CommonSpec {
   /** --n <n>: replicas per key and data centre (default: 3) */
   readonly n?: OneOrMore<string | number> | undefined;
   /** --dc <name:n,...>: data centres, each with its nodes or else --nodes; compares levels */
@@ -184,18 +187,6 @@ export interface QuorumSpec {
   readonly durable?: boolean | undefined;
   /** --repeat <n>: fresh clusters on which each setting is measured (default: 1) */
   readonly repeat?: OneOrMore<string | number> | undefined;
-  /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
-  readonly withCode?: boolean | undefined;
-  /**
-   * --durability <level>: durability of an acknowledged write on each replica: memory, os, group,
-   * sync (default: os)
-   */
-  readonly durability?: OneOrMore<string | number> | undefined;
-  /**
-   * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:
-   * none)
-   */
-  readonly memory?: OneOrMore<string | number> | undefined;
   /** --nodes <n>: number of nodes in the cluster (default: --n) */
   readonly nodes?: OneOrMore<string | number> | undefined;
   /**
@@ -219,8 +210,6 @@ export interface QuorumSpec {
   readonly records?: OneOrMore<string | number> | undefined;
   /** --operations <n>: operations to measure (default: 20000, or more if --rate needs it) */
   readonly operations?: OneOrMore<string | number> | undefined;
-  /** --cold: measure without warm-up, and with the store's files evicted from the page cache */
-  readonly cold?: boolean | undefined;
   /**
    * --time <time>: duration of the measured phase, such as 30s (default: none; --operations ends a
    * run)
@@ -233,47 +222,6 @@ export interface QuorumSpec {
    * (incompressible) (default: 0.5; YCSB workloads use YCSB's random bytes)
    */
   readonly compressionRatio?: OneOrMore<string | number> | undefined;
-  /** --batch <n>: keys that each write commits atomically (default: 1) */
-  readonly batch?: OneOrMore<string | number> | undefined;
-  /** --multi-get <n>: keys that each read gets in one call (default: 1) */
-  readonly multiGet?: OneOrMore<string | number> | undefined;
-  /** --misses <share>: share of the keys of reads that do not exist, such as 90% (default: 0%) */
-  readonly misses?: OneOrMore<string | number> | undefined;
-  /**
-   * --key-shape <shape>: keys are padded numbers, random like hashes, or rising like timestamps:
-   * padded, random, rising (default: padded)
-   */
-  readonly keyShape?: OneOrMore<string | number> | undefined;
-  /**
-   * --scan-mode <mode>: scans stay within a prefix, go backwards, or read only keys: prefix,
-   * reverse, keys, or several, such as prefix+reverse (default: plain)
-   */
-  readonly scanMode?: OneOrMore<string | number> | undefined;
-  /**
-   * --property <name=value>: workload properties, using YCSB's names, or the parameters of a
-   * workload file
-   */
-  readonly property?: OneOrMore<string | number> | undefined;
   /** --clients <n>: logical clients (default: 64, or more if --rate needs it) */
   readonly clients?: OneOrMore<string | number> | undefined;
-  /**
-   * --think-time <time>: pause between a response and the client's next operation, such as 5ms
-   * (default: none)
-   */
-  readonly thinkTime?: OneOrMore<string | number> | undefined;
-  /**
-   * --rate <ops>: operations per second, regardless of how fast the store responds (default: none)
-   */
-  readonly rate?: OneOrMore<string | number> | undefined;
-  /**
-   * --arrivals <law>: arrival process when a rate is set: constant or poisson (default: constant)
-   */
-  readonly arrivals?: OneOrMore<string | number> | undefined;
-  /**
-   * --wait-for-compactions: writes wait until no compaction is due, to measure amplification in a
-   * steady state
-   */
-  readonly waitForCompactions?: boolean | undefined;
-  /** --seed <n>: determines the order of the runs, and all random choices in them (default: 1) */
-  readonly seed?: OneOrMore<string | number> | undefined;
 }

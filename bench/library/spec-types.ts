@@ -33,9 +33,12 @@ interface ClaimsSettings {
   readonly holds?: "here" | undefined;
 }
 
-interface StoreSettings {
+interface Named {
   /** Name of the entry in results, claims and charts. */
   readonly as?: string | undefined;
+}
+
+interface StoreSettings extends Named {
   /**
    * Address of a running database, such as redis://HOST:PORT (docs/guides/stores.md). Passwords
    * are not stored.
@@ -62,17 +65,13 @@ interface StoreSettings {
   readonly writes?: OneOrMore<string> | undefined;
 }
 
-interface EngineSettings {
+interface EngineSettings extends Named {
   /** The name of the engine, or the path of its module. */
   readonly name: string;
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
   readonly [setting: string]: OneOrMore<string | number | boolean> | undefined;
 }
 
-interface RivalSettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+interface RivalSettings extends Named {
   /**
    * A program that accepts db_bench's flags, compared with the engines (docs/guides/rivals.md).
    * Any but `db_bench` requires --allow-commands.
@@ -82,9 +81,7 @@ interface RivalSettings {
   readonly cache?: string | number | undefined;
 }
 
-interface ClusterSettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+interface ClusterSettings extends Named {
   /**
    * Number of nodes in the cluster. A single number, or one per data centre: {eu: 3, us: 3}. Nodes
    * are named n1, n2, ... in this order. Clients run in every data centre that has replicas.
@@ -118,9 +115,7 @@ interface ClusterSettings {
   readonly antiEntropy?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
 }
 
-interface KeyspaceSettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+interface KeyspaceSettings extends Named {
   /**
    * Replicas per key in each data centre. A single number, or {eu: 2, us: 1}. Default: 3, or the
    * number of nodes if lower.
@@ -138,58 +133,19 @@ interface KeyspaceSettings {
   readonly quorum?: OneOrMore<"strict" | "sloppy"> | undefined;
 }
 
-interface ConsistencySettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+type Level =
+  "ANY" | "ONE" | "TWO" | "THREE" | "QUORUM" | "LOCAL_ONE" | "LOCAL_QUORUM" | "EACH_QUORUM" | "ALL";
+
+interface ConsistencySettings extends Named {
   /**
    * Consistency level of reads and writes, instead of r and w (docs/guides/quorums.md). Default:
    * QUORUM.
    */
-  readonly level?:
-    | OneOrMore<
-        | "ANY"
-        | "ONE"
-        | "TWO"
-        | "THREE"
-        | "QUORUM"
-        | "LOCAL_ONE"
-        | "LOCAL_QUORUM"
-        | "EACH_QUORUM"
-        | "ALL"
-      >
-    | undefined;
+  readonly level?: OneOrMore<Level> | undefined;
   /** Replicas that must respond to a read. A number or a level; r and w must be set together. */
-  readonly r?:
-    | OneOrMore<
-        | "ANY"
-        | "ONE"
-        | "TWO"
-        | "THREE"
-        | "QUORUM"
-        | "LOCAL_ONE"
-        | "LOCAL_QUORUM"
-        | "EACH_QUORUM"
-        | "ALL"
-        | number
-        | string
-      >
-    | undefined;
+  readonly r?: OneOrMore<Level | number | string> | undefined;
   /** Replicas that must acknowledge a write. */
-  readonly w?:
-    | OneOrMore<
-        | "ANY"
-        | "ONE"
-        | "TWO"
-        | "THREE"
-        | "QUORUM"
-        | "LOCAL_ONE"
-        | "LOCAL_QUORUM"
-        | "EACH_QUORUM"
-        | "ALL"
-        | number
-        | string
-      >
-    | undefined;
+  readonly w?: OneOrMore<Level | number | string> | undefined;
   /**
    * How many of the replicas that respond to a read must be primaries, not fallback nodes.
    * Default: 0.
@@ -216,9 +172,7 @@ interface ConsistencySettings {
   readonly digests?: OneOrMore<"off" | "on" | "false" | "true" | boolean> | undefined;
 }
 
-interface WorkloadSettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+interface WorkloadSettings extends Named {
   /**
    * The operation mix and key distribution: workloada, readrandom or another workload from
    * docs/reference/workloads.md, or a YCSB file, workload file, trace or model.
@@ -320,9 +274,7 @@ interface HighestSettings {
   readonly tries?: number | string | undefined;
 }
 
-interface LoadSettings {
-  /** Name of the entry in results, claims and charts. */
-  readonly as?: string | undefined;
+interface LoadSettings extends Named {
   /**
    * Logical clients. Without a rate, each waits for its response; with a rate, it is the maximum
    * number of requests in flight. Default: 16.
@@ -363,19 +315,21 @@ interface LoadSettings {
   readonly highest?: HighestSettings | undefined;
 }
 
+type Kind =
+  | "kill"
+  | "restart"
+  | "pause"
+  | "partition"
+  | "slow"
+  | "dc-loss"
+  | "disk-loss"
+  | "join"
+  | "leave"
+  | "promote"
+  | "command";
+
 interface FaultsSettings {
-  readonly kind:
-    | "kill"
-    | "restart"
-    | "pause"
-    | "partition"
-    | "slow"
-    | "dc-loss"
-    | "disk-loss"
-    | "join"
-    | "leave"
-    | "promote"
-    | "command";
+  readonly kind: Kind;
   /**
    * The affected nodes. dc-loss and partition also accept data centres; join requires the next
    * unused node name.

@@ -31,12 +31,21 @@ import type { OneOrMore } from "./spec-types.ts";
 `;
 
 export function generateCommandTypes(commands: Readonly<Record<string, readonly Field[]>>): string {
-  const types = Object.entries(commands).map(([command, fields]) => formatCommand(command, fields));
-  return [COMMAND_HEADER, ...types].join("\n");
+  const members = Object.values(commands).map((fields) => {
+    return fields.filter(({ isHidden }) => !isHidden).map(formatFlag);
+  });
+  const common = members[0]!.filter((member) => members.every((all) => all.includes(member)));
+  const types = Object.keys(commands).map((command, i) => {
+    const own = members[i]!.filter((member) => !common.includes(member)).join("");
+    const comment = `/** The flags of \`ringbench ${command}\`, in camel case. */`;
+    const title = `${capitalize(command)}Spec`;
+    return `${comment}\nexport interface ${title} extends CommonSpec {\n${own}}\n`;
+  });
+  return [COMMAND_HEADER, `interface CommonSpec {\n${common.join("")}}\n`, ...types].join("\n");
 }
 
 export function generateExperimentTypes(experiment: Schema): string {
-  const interfaces = new Map<string, string>();
+  const declarations = new Map<string, string>();
   const { parts, ...common } = experiment.properties!;
   // `parts` holds named sub-experiments, whose settings may also be given at the top level.
   const part = parts!.additionalProperties as Schema;
@@ -45,61 +54,77 @@ export function generateExperimentTypes(experiment: Schema): string {
   });
   const body = formatMembers(
     { properties: { ...Object.fromEntries(topLevelOnly), parts: parts! } },
-    interfaces,
+    declarations,
   );
   return [
     EXPERIMENT_HEADER,
     "/** The settings of an experiment file (docs/reference/experiments.md). */",
     `export interface ExperimentSpec extends PartsSettings {\n${body}}\n`,
-    ...[...interfaces].map(([name, members]) => `interface ${name} {\n${members}}\n`),
+    ...declarations.values(),
   ].join("\n");
 }
 
-function formatCommand(command: string, fields: readonly Field[]): string {
-  const members = fields
-    .filter(({ isHidden }) => !isHidden)
-    .map((field) => {
-      const type = field.flag.includes("<") ? "OneOrMore<string | number>" : "boolean";
-      const text = field.default === undefined ? "" : ` (default: ${field.default})`;
-      const comment = formatComment(`${field.flag}: ${field.text}${text}`);
-      return `${comment}readonly ${getSpecName(field)}?: ${type} | undefined;\n`;
-    });
-  const comment = `/** The flags of \`ringbench ${command}\`, in camel case. */`;
-  return `${comment}\nexport interface ${capitalize(command)}Spec {\n${members.join("")}}\n`;
+function formatFlag(field: Field): string {
+  const type = field.flag.includes("<") ? "OneOrMore<string | number>" : "boolean";
+  const text = field.default === undefined ? "" : ` (default: ${field.default})`;
+  const comment = formatComment(`${field.flag}: ${field.text}${text}`);
+  return `${comment}readonly ${getSpecName(field)}?: ${type} | undefined;\n`;
 }
 
-function formatMembers(schema: Schema, interfaces: Map<string, string>): string {
+function formatMembers(schema: Schema, declarations: Map<string, string>): string {
   const { properties = {}, required = [], additionalProperties: rest } = schema;
   const members = Object.entries(properties).map(([name, property]) => {
-    const type = formatType(property, name, interfaces);
+    const type = formatType(property, name, declarations);
     const member = required.includes(name) ? `${name}: ${type}` : `${name}?: ${type} | undefined`;
     return `${formatComment(property.description)}readonly ${member};\n`;
   });
   if (typeof rest === "object") {
-    members.push(`readonly [setting: string]: ${formatType(rest, "", interfaces)} | undefined;\n`);
+    members.push(
+      `readonly [setting: string]: ${formatType(rest, "", declarations)} | undefined;\n`,
+    );
   }
   return members.join("");
 }
 
 /** @param name the name of the setting, from which the name of its interface is derived */
-function formatType(schema: Schema, name: string, interfaces: Map<string, string>): string {
-  const format = (inner: Schema) => formatType(inner, name, interfaces);
+function formatType(schema: Schema, name: string, declarations: Map<string, string>): string {
+  const format = (inner: Schema) => formatType(inner, name, declarations);
   if (schema.anyOf !== undefined) {
     const [single, list] = schema.anyOf as [Schema, Schema?];
     const isOneOrMore = list?.items !== undefined && format(list.items) === format(single);
     return isOneOrMore ? `OneOrMore<${format(single)}>` : schema.anyOf.map(format).join(" | ");
   }
   const names = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
-  if (names !== undefined) return names.map((literal) => JSON.stringify(literal)).join(" | ");
+  if (names !== undefined) return formatUnion(names, name, declarations);
   if (schema.items !== undefined) return `readonly (${format(schema.items)})[]`;
   if (schema.type !== "object") return [schema.type!].flat().join(" | ");
   if (schema.properties === undefined) {
     return `Readonly<Record<string, ${format(schema.additionalProperties as Schema)}>>`;
   }
   const title = `${capitalize(name)}Settings`;
-  const members = formatMembers(schema, interfaces);
-  if ((interfaces.get(title) ?? members) !== members) throw new Error(`two types named ${title}`);
-  interfaces.set(title, members);
+  const { as, ...own } = schema.properties;
+  const members = formatMembers({ ...schema, properties: own }, declarations);
+  if (as === undefined) return declare(title, `interface ${title} {\n${members}}`, declarations);
+  const alias = formatMembers({ properties: { as } }, declarations);
+  declare("Named", `interface Named {\n${alias}}`, declarations);
+  return declare(title, `interface ${title} extends Named {\n${members}}`, declarations);
+}
+
+/** A longer union fills a line for each literal, so it is declared once. */
+const INLINE_LITERALS_MAX = 8;
+
+function formatUnion(literals: readonly string[], name: string, declarations: Map<string, string>) {
+  const union = literals.map((literal) => JSON.stringify(literal)).join(" | ");
+  if (literals.length <= INLINE_LITERALS_MAX) return union;
+  const known = declarations.entries().find(([, text]) => text.endsWith(`= ${union};\n`));
+  const title = known?.[0] ?? capitalize(name);
+  return declare(title, `type ${title} = ${union};`, declarations);
+}
+
+/** Returns the title. */
+function declare(title: string, text: string, declarations: Map<string, string>): string {
+  const lines = `${text}\n`;
+  if (declarations.getOrInsert(title, lines) !== lines) throw new Error(`two types named ${title}`);
   return title;
 }
 
