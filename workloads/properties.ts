@@ -1,6 +1,7 @@
 // Reads and validates properties of workloads, written as `name=value` on the command line or in
 // YCSB's files. A table defines the valid properties and their values.
 
+import { getProperties } from "properties-file";
 import { WorkloadError } from "./errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "./nearest.ts";
 
@@ -9,16 +10,6 @@ const TEXT_LENGTH_MAX = 2 ** 20;
 
 /**
  * Reads Java properties text as YCSB's client does, and merges files and overrides.
- *
- * The grammar is that of java.util.Properties.load:
- *  1. Lines end with LF, CR or CR LF. Blank lines, and lines whose first character other than
- *     space, tab and form feed is # or !, are ignored.
- *  2. An odd number of backslashes at the end of another line joins it to the next, whose leading
- *     blanks are dropped.
- *  3. The name ends at the first unescaped =, : or blank. Blanks, one = or :, and blanks again
- *     follow; the rest is the value, trailing blanks included.
- *  4. \t \n \r \f and \uXXXX mean what they do in Java; any other escaped character means
- *     itself.
  *
  * The properties of `texts` come first, then `overrides` ("name=value", as after -p); later ones
  * win. Throws WORKLOAD_PROPERTY_SYNTAX for a malformed \u escape, or an override without "=".
@@ -45,50 +36,17 @@ export function mergeProperties(
 export type Properties = ReadonlyMap<string, string>;
 
 /** Parses one text; a name given twice keeps its last value. */
-function parseProperties(text: string): Map<string, string> {
+function parseProperties(text: string): [string, string][] {
   if (text.length > TEXT_LENGTH_MAX) {
     const problem = "the file exceeds the limit of 1 MiB for properties";
     throw new WorkloadError("WORKLOAD_VALUE", `${problem}; check that it is the right file`);
   }
-  const properties = new Map<string, string>();
-  for (const line of splitLogicalLines(text.replace(/^\ufeff/, ""))) {
-    let end = 0;
-    while (end < line.length && !/[=: \t\f]/.test(line[end]!)) end += line[end] === "\\" ? 2 : 1;
-    const separator = /^[ \t\f]*[=:]?[ \t\f]*/.exec(line.slice(end))![0];
-    const name = decodeEscapes(line.slice(0, end));
-    properties.set(name, decodeEscapes(line.slice(end + separator.length)));
-  }
-  return properties;
-}
-
-/** Drops comments, blank lines and leading blanks, and joins continuations. */
-function splitLogicalLines(text: string): string[] {
-  const lines: string[] = [];
-  let pending: string | undefined;
-  for (const physicalLine of text.split(/\r\n|\r|\n/)) {
-    const line = physicalLine.replace(/^[ \t\f]+/, "");
-    if (pending === undefined && (line === "" || line[0] === "#" || line[0] === "!")) continue;
-    const continued = /(?<!\\)\\*$/.exec(line)![0].length % 2 === 1;
-    pending = (pending ?? "") + (continued ? line.slice(0, -1) : line);
-    if (continued) continue;
-    if (pending !== "") lines.push(pending);
-    pending = undefined;
-  }
-  if (pending !== undefined && pending !== "") lines.push(pending);
-  return lines;
-}
-
-const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
-
-function decodeEscapes(text: string): string {
-  return text.replace(/\\(u[\s\S]{0,4}|[\s\S]?)/g, (match, escaped: string) => {
-    if (escaped[0] !== "u") return ESCAPES[escaped] ?? escaped;
-    if (/^u[0-9a-fA-F]{4}$/.test(escaped)) {
-      return String.fromCharCode(Number.parseInt(escaped.slice(1), 16));
-    }
-    const message = `malformed \\u escape ${quoteInput(match)} in a properties file`;
+  try {
+    return Object.entries(getProperties(text));
+  } catch (error) {
+    const message = `the properties file has ${(error as Error).message}; write a backslash as \\`;
     throw new WorkloadError("WORKLOAD_PROPERTY_SYNTAX", message);
-  });
+  }
 }
 
 /** Type and valid range of a property; bounds are inclusive. */

@@ -39,7 +39,7 @@ describe("Java's properties grammar", () => {
 
   test.each(["a=\\u12", "a=\\u12g4", "a=\\u"])("rejects the malformed escape in %j", (text) => {
     expect(() => mergeProperties([text])).toThrow(WorkloadError);
-    expect(() => mergeProperties([text])).toThrow("malformed \\u escape");
+    expect(() => mergeProperties([text])).toThrow("malformed escaped unicode");
   });
 });
 
