@@ -4,9 +4,9 @@
 //
 // With siblings, for every acknowledged write w, each replica holds some s with w in H(s). With
 // last-write-wins, a newer write may have replaced w without having seen it: the replica must hold
-// some value, but not a value that w overwrote, and not a value older than w if the caller provides
-// the order. In both cases, a write that has disappeared although no other write had seen it counts
-// as a lost update. A delete is lost if a value that it had seen reappears.
+// some value, but not a value that w overwrote. In both cases, a write that has disappeared
+// although no other write had seen it counts as a lost update. A delete is lost if a value that it
+// had seen reappears.
 
 import {
   buildCausalHistory,
@@ -26,41 +26,26 @@ export interface ReplicaState {
   readonly siblings: readonly string[];
 }
 
-/**
- * A write whose loss is tolerated: every replica that had it lost its data before replicating it.
- */
-export interface ExcusedLoss {
-  readonly key: string;
-  readonly value: string;
-}
-
 export interface LostWritesOptions {
   readonly conflicts: "siblings" | "last-write-wins";
   /** The final state of all replicas of each key. A missing key is on no replica. */
   readonly final: ReadonlyMap<string, readonly ReplicaState[]>;
-  readonly excused?: readonly ExcusedLoss[];
   /**
    * Whether a value may still be stored although an acknowledged delete had it in its causal past.
    */
   readonly mayStay?: boolean;
-  /** The last-write-wins order: positive if `a` wins over `b`. */
-  readonly compare?: (key: string, a: string, b: string) => number;
 }
 
 export interface LostWritesVerdict extends Verdict {
   /** The number of acknowledged writes that disappeared without being seen by another one. */
   readonly lostUpdates: number;
-  /** The number of lost writes that are listed in `excused`. */
-  readonly excusedLosses: number;
 }
 
 interface Tally {
   readonly options: LostWritesOptions;
-  readonly excused: ReadonlySet<string>;
   readonly violations: Violation[];
   operations: number;
   lostUpdates: number;
-  excusedLosses: number;
 }
 
 /** Throws the same HistoryErrors as `buildCausalHistory`. */
@@ -68,13 +53,10 @@ export function checkLostWrites(
   events: readonly HistoryEvent[],
   options: LostWritesOptions,
 ): LostWritesVerdict {
-  const excused = new Set((options.excused ?? []).map(({ key, value }) => encodePair(key, value)));
-  const counts = { operations: 0, lostUpdates: 0, excusedLosses: 0 };
-  const tally: Tally = { options, excused, violations: [], ...counts };
+  const tally: Tally = { options, violations: [], operations: 0, lostUpdates: 0 };
   for (const history of buildCausalHistory(events).values()) checkKey(history, tally);
-  const { violations, operations, lostUpdates, excusedLosses } = tally;
-  const checker = "lost-writes";
-  return { checker, operations, violations, undecided: [], lostUpdates, excusedLosses };
+  const { violations, operations, lostUpdates } = tally;
+  return { checker: "lost-writes", operations, violations, undecided: [], lostUpdates };
 }
 
 function checkKey(history: KeyHistory, tally: Tally): void {
@@ -92,13 +74,9 @@ function checkKey(history: KeyHistory, tally: Tally): void {
     }
     const lostAt = states.filter((state, i) => isLost(history, write, state, pasts[i]!, tally));
     const isLostEverywhere = states.length === 0 && isMissing(history, write, surviving);
-    const isExcused = tally.excused.has(encodePair(history.key, write.value));
-    if (!overwritten.has(write.id) && isMissing(history, write, surviving) && !isExcused) {
-      tally.lostUpdates++;
-    }
+    if (!overwritten.has(write.id) && isMissing(history, write, surviving)) tally.lostUpdates++;
     if (lostAt.length === 0 && !isLostEverywhere) continue;
-    if (isExcused) tally.excusedLosses++;
-    else tally.violations.push(createLossViolation(history.key, write, lostAt));
+    tally.violations.push(createLossViolation(history.key, write, lostAt));
   }
 }
 
@@ -120,10 +98,8 @@ function isLost(
 ): boolean {
   if (!isMissing(history, write, past)) return false;
   if (options.conflicts === "siblings") return true;
-  const { compare } = options;
   if (state.siblings.length === 0) return history.deletes.length === 0;
   return state.siblings.every((value) => {
-    if (compare !== undefined) return compare(history.key, value, write.value!) < 0;
     const survivor = history.byValue.get(value);
     return survivor !== undefined && write.past.has(survivor.id);
   });
@@ -180,8 +156,4 @@ function createLossViolation(
   const where = held.length === 0 ? "no replica holds the key" : held.join("; ");
   const message = `the acknowledged ${describeWrite(write)} is lost: ${where}`;
   return { key, message, events: listEventNumbers([write]) };
-}
-
-function encodePair(key: string, value: string): string {
-  return JSON.stringify([key, value]);
 }

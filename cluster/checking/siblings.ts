@@ -7,9 +7,7 @@
 //  - at the end, contains no value that an acknowledged write had seen.
 //
 // A set that satisfies the first three rules is no larger than the largest antichain of the writes
-// so far, so a sibling explosion violates the first rule. If the caller provides the order of two
-// values according to the servers' clocks, that order is compared with the causal order that
-// clients observed.
+// so far, so a sibling explosion violates the first rule.
 
 import {
   buildCausalHistory,
@@ -23,17 +21,11 @@ import type { HistoryEvent, Verdict, Violation } from "./history.ts";
 import type { ReplicaState } from "./lost-writes.ts";
 import { quoteInput } from "./operation.ts";
 
-export type CausalOrder = "before" | "after" | "concurrent";
-
 export interface SiblingsOptions {
   /** The final state of all replicas of each key. */
   readonly final?: ReadonlyMap<string, readonly ReplicaState[]>;
   /** Allows overwritten values to remain, which skips the first and the last rule above. */
   readonly mayStay?: boolean;
-  /**
-   * The order of two values by the servers' clocks; undefined if the servers no longer record it.
-   */
-  readonly serverOrder?: (key: string, a: string, b: string) => CausalOrder | undefined;
 }
 
 /** Throws HistoryError as `buildCausalHistory` does. */
@@ -58,9 +50,6 @@ export function checkSiblings(
       checkSet(history, subject, { values: siblings, writes }, options, violations);
       if (options.mayStay !== true)
         checkNoResurrection(history, subject, writes, overwritten, violations);
-    }
-    if (options.serverOrder !== undefined) {
-      checkClocks(history, options.serverOrder, violations);
     }
   }
   return { checker: "siblings", operations, violations, undecided: [] };
@@ -119,28 +108,4 @@ function checkNoResurrection(
     const message = `${subject} ${names} overwrote`;
     violations.push({ key, message, events: listEventNumbers([write, successor]) });
   }
-}
-
-function checkClocks(
-  { key, writes }: KeyHistory,
-  serverOrder: NonNullable<SiblingsOptions["serverOrder"]>,
-  violations: Violation[],
-): void {
-  const puts = writes.filter(({ value }) => value !== null);
-  for (const [i, a] of puts.entries()) {
-    for (const b of puts.slice(i + 1)) {
-      const found = serverOrder(key, a.value!, b.value!);
-      const observed = getCausalOrder(a, b);
-      if (found === undefined || found === observed) continue;
-      const message =
-        `the order of the ${describeWrite(a)} relative to the ${describeWrite(b)} is ` +
-        `"${found}" by the servers' clocks, but "${observed}" by what clients observed`;
-      violations.push({ key, message, events: listEventNumbers([a, b]) });
-    }
-  }
-}
-
-function getCausalOrder(a: RecordedWrite, b: RecordedWrite): CausalOrder {
-  if (b.past.has(a.id)) return "before";
-  return a.past.has(b.id) ? "after" : "concurrent";
 }

@@ -159,10 +159,7 @@ describe(`in ${COUNT} histories with an injected fault`, () => {
       );
       const options = { conflicts: "siblings", final } as const;
       const { violations } = checkLostWrites(history.events, options);
-      const excused = checkLostWrites(history.events, { ...options, excused: [{ key, value }] });
-      return (
-        violations.some(({ message }) => message.includes(value)) && excused.excusedLosses === 1
-      );
+      return violations.some(({ message }) => message.includes(value));
     }, "lost sibling");
   });
 

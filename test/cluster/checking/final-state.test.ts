@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { checkLostWrites, type ReplicaState } from "../../../cluster/checking/lost-writes.ts";
-import { type CausalOrder, checkSiblings } from "../../../cluster/checking/siblings.ts";
+import { checkSiblings } from "../../../cluster/checking/siblings.ts";
 import { parseCompactHistory } from "./compact-history.ts";
 
 /**
@@ -62,13 +62,10 @@ describe("the lost-write checker, with siblings", () => {
     );
   });
 
-  test("does not report a loss that is listed as excused, but still reports others", () => {
-    const excused = [{ key: "x", value: "1" }];
-    const options = { conflicts: "siblings", final: parseFinalState("|"), excused } as const;
-    const verdict = checkLostWrites(parseCompactHistory(BLIND_WRITES), options);
-    expect(verdict).toMatchObject({ operations: 2, excusedLosses: 1, lostUpdates: 1 });
-    expect(verdict.violations).toHaveLength(1);
-    expect(verdict.violations[0]!.message).toBe(
+  test("names each replica that has lost a write", () => {
+    const options = { conflicts: "siblings", final: parseFinalState("|") } as const;
+    const { violations } = checkLostWrites(parseCompactHistory(BLIND_WRITES), options);
+    expect(violations[1]!.message).toBe(
       'the acknowledged put "2" (line 3) is lost: ' +
         "replica n1 holds nothing; replica n2 holds nothing",
     );
@@ -102,17 +99,6 @@ describe("the lost-write checker, with last-write-wins", () => {
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
     expect(verdict.lostUpdates).toBe(lostUpdates);
   });
-
-  test("reports an older write that won, if the caller supplies the order of writes", () => {
-    const compare = (_: string, a: string, b: string) => Number(a) - Number(b);
-    const options = { conflicts: "last-write-wins", compare } as const;
-    const countViolations = (final: string) =>
-      checkLostWrites(parseCompactHistory(BLIND_WRITES), {
-        ...options,
-        final: parseFinalState(final),
-      }).violations.length;
-    expect([countViolations("2|2"), countViolations("1|2")]).toEqual([0, 1]);
-  });
 });
 
 describe("the sibling checker", () => {
@@ -142,27 +128,5 @@ describe("the sibling checker", () => {
   ])("in the final state, %s", (_, text, final, violations) => {
     const verdict = checkSiblings(parseCompactHistory(text), { final: parseFinalState(final) });
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
-  });
-
-  test("reports server clocks that contradict the causal order that clients observed", () => {
-    const text = `${OVERWRITE} c?put:x=3 c!`;
-    const correctOrders: Record<string, CausalOrder> = {
-      12: "before",
-      13: "concurrent",
-      23: "concurrent",
-    };
-    const listViolations = (changes: Record<string, CausalOrder>) => {
-      const serverOrder = (_: string, a: string, b: string) =>
-        ({ ...correctOrders, ...changes })[a + b];
-      return checkSiblings(parseCompactHistory(text), { serverOrder }).violations.map(
-        (violation) => violation.message,
-      );
-    };
-    expect(listViolations({})).toEqual([]);
-    expect(listViolations({ 12: "concurrent" })).toHaveLength(1);
-    expect(listViolations({ 13: "before" })).toEqual([
-      'the order of the put "1" (line 1) relative to the put "3" (line 5) is "before" by the ' +
-        'servers\' clocks, but "concurrent" by what clients observed',
-    ]);
   });
 });
