@@ -72,3 +72,7 @@ export function createMessageError(position: number, problem: string): ClusterEr
     "nodes and clients run the same version";
   return new ClusterError("CLUSTER_MESSAGE", message, { position });
 }
+
+export function createSettingsError(message: string): ClusterError {
+  return new ClusterError("CLUSTER_SETTINGS", message);
+}

@@ -158,9 +158,9 @@ export function ioError(cause: unknown, context: string, file?: string): EngineE
   if (cause instanceof AssertionError) throw cause;
   const systemCode = (cause as { code?: unknown } | undefined)?.code;
   const isDiskFull = systemCode === "ENOSPC" || systemCode === "EDQUOT" || systemCode === "EFBIG";
-  const reason = cause instanceof Error ? cause.message : String(cause);
+
   const code = isDiskFull ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-  return new EngineError(code, `${context}: ${reason}`, {
+  return new EngineError(code, `${context}: ${getErrorMessage(cause)}`, {
     cause,
     ...(file === undefined ? {} : { file }),
   });
@@ -191,4 +191,14 @@ export function isFatalEngineError(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
   if (error instanceof NativeWriteError) return true;
   return error instanceof EngineError && codes.includes(error.code);
+}
+
+/** Rethrows any other error, since that is a programming mistake. */
+export function ignoreEngineError(error: unknown): void {
+  if (!(error instanceof EngineError)) throw error;
+}
+
+/** Returns the message of anything that was thrown. */
+export function getErrorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -6,3 +6,8 @@ export function sum<T>(items: readonly T[], select: (item: T, index: number) => 
 export function sum<T>(items: readonly T[], select = (item: T, _: number) => item as number) {
   return items.reduce((total, item, index) => total + select(item, index), 0);
 }
+
+/** Returns NaN for an empty list. */
+export function mean(values: readonly number[]): number {
+  return sum(values) / values.length;
+}

@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { addSyntaxErrorPosition } from "./error-position.ts";
+import { getErrorMessage } from "./errors.ts";
 import { nodeFileSystem } from "./storage/machine.ts";
 
 /**
@@ -122,5 +123,5 @@ function findLoadAdvice(error: unknown): string {
 }
 
 export function firstLine(error: unknown): string {
-  return String(error instanceof Error ? error.message : error).split("\n")[0]!;
+  return getErrorMessage(error).split("\n")[0]!;
 }

@@ -132,7 +132,7 @@ const NAMES_MAX = 4;
 export function formatNames(names: readonly string[]): string {
   const more = names.length - NAMES_MAX;
   const parts = more > 1 ? [...names.slice(0, NAMES_MAX), `${formatCount(more)} more`] : names;
-  return parts.length < 2 ? parts.join("") : `${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
+  return joinWithConjunction(parts);
 }
 
 /** Formats a fraction as a percentage. Shows 0 % or 100 % only for exactly those values. */

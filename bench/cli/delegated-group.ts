@@ -12,11 +12,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { isRunning } from "../system/data-dir.ts";
+import { readTextOrEmpty } from "../system/files.ts";
 import {
   findWritableV2Group,
   isWritable,
   RUNNER_GROUP,
-  readControlFile,
   readOwnGroup,
 } from "../system/process/memory-group.ts";
 
@@ -55,7 +55,7 @@ export function hasDelegatedGroup(): boolean {
 
 /** Returns undefined unless the group is delegated, and all its processes may be moved. */
 function listMovableMembers(group: string, isOwnScope: boolean): string[] | undefined {
-  const members = readControlFile(path.join(group, "cgroup.procs")).split("\n").filter(Boolean);
+  const members = readTextOrEmpty(path.join(group, "cgroup.procs")).split("\n").filter(Boolean);
   const owner = findOwner(group, members, isOwnScope);
   return owner !== undefined && members.every((pid) => belongsTo(owner, pid)) ? members : undefined;
 }
@@ -98,7 +98,7 @@ function listLineage(first: string): string[] {
 }
 
 function readParent(pid: string): string {
-  return /^PPid:\s+(\d+)/m.exec(readControlFile(`/proc/${pid}/status`))?.[1] ?? "0";
+  return /^PPid:\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/status`))?.[1] ?? "0";
 }
 
 function moveTo(group: string, pid: string): void {

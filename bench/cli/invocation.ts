@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { quoteShellArg } from "../../reports/format.ts";
+import { isFile } from "../system/files.ts";
 
 const IS_CLONE = import.meta.filename.endsWith(".ts");
 /** The file that `ringbench` must lead to: a clone's launcher, or the package's program. */
@@ -38,7 +39,7 @@ function findOnPath(env: NodeJS.ProcessEnv): string | undefined {
 /** Follows links. Returns undefined unless the path leads to an executable file. */
 function resolveExecutable(file: string): string | undefined {
   try {
-    if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
+    if (!isFile(file)) return undefined;
     fs.accessSync(file, fs.constants.X_OK);
     return fs.realpathSync.native(file);
   } catch {

@@ -7,6 +7,8 @@ import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import type { Environment } from "../../reports/model/result.ts";
 import { sum } from "../../reports/sum.ts";
 import { measureClock } from "../measure/time/clock.ts";
+import { findExistingAncestor } from "../system/data-dir.ts";
+import { readTextOrEmpty } from "../system/files.ts";
 import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
 import { readJobMemory } from "../system/process/job-memory.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
@@ -24,8 +26,8 @@ export function captureEnvironment(dataDir: string): Environment {
   const load = checkLoad(measureTakenCores(cores), cores);
   const cpus = os.cpus();
   const clock = measureClock();
-  const governor = readLine(GOVERNOR_FILE);
-  const hugePages = /\[(\w+)\]/.exec(readLine(HUGE_PAGES_FILE) ?? "")?.[1];
+  const governor = readTextOrEmpty(GOVERNOR_FILE).trim() || undefined;
+  const hugePages = /\[(\w+)\]/.exec(readTextOrEmpty(HUGE_PAGES_FILE))?.[1];
   const fileSystem = findFileSystemType(dataDir);
   const memory = readJobMemory();
   const info = {
@@ -72,27 +74,12 @@ export function readFreeBytes(dir: string): number {
   return bavail * (frsize || bsize);
 }
 
-function readLine(file: string): string | undefined {
-  try {
-    const text = fs.readFileSync(file, "utf8").trim();
-    return text === "" ? undefined : text;
-  } catch {
-    return undefined;
-  }
-}
-
 /** Returns the type of the file system that contains a path, or its nearest existing parent. */
 function findFileSystemType(target: string): string | undefined {
-  let mounts: string;
-  try {
-    mounts = fs.readFileSync(MOUNTS_FILE, "utf8");
-  } catch {
-    return undefined;
-  }
-  const real = findNearestExisting(path.resolve(target));
+  const real = fs.realpathSync(findExistingAncestor(path.resolve(target)));
   let longest = -1;
   let type: string | undefined;
-  for (const line of mounts.split("\n")) {
+  for (const line of readTextOrEmpty(MOUNTS_FILE).split("\n")) {
     const [, point, kind] = line.split(" ");
     if (point === undefined || kind === undefined) continue;
     const mount = point.replace(/\\(\d{3})/g, (_, octal: string) =>
@@ -106,13 +93,6 @@ function findFileSystemType(target: string): string | undefined {
     }
   }
   return type;
-}
-
-function findNearestExisting(target: string): string {
-  for (let dir = target; ; dir = path.dirname(dir)) {
-    if (fs.existsSync(dir)) return fs.realpathSync(dir);
-    if (dir === path.dirname(dir)) return dir;
-  }
 }
 
 // Checks of the environment, used both for the warnings of a report and by `doctor`.

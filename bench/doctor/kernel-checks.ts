@@ -2,7 +2,12 @@
 // settings.
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { formatBytes, formatCount, formatDigits } from "../../reports/format.ts";
+import {
+  formatBytes,
+  formatCount,
+  formatDigits,
+  formatSharePercent,
+} from "../../reports/format.ts";
 import { sum } from "../../reports/sum.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
@@ -47,9 +52,12 @@ function checkOtherProcesses(before: Sample, after: Sample): DoctorCheck {
   const busiest = computeProcessLoads(before, after)
     .filter(({ ticks }) => ticks / ticksPerCore >= NAMED_CORES_MIN)
     .slice(0, NAMED_MAX);
-  const names = busiest.map((load) => `${load.name} ${formatPercent(load.ticks / ticksPerCore)}`);
+  const names = busiest.map(
+    (load) => `${load.name} ${formatSharePercent(load.ticks / ticksPerCore)}`,
+  );
   const details = names.length === 0 ? "" : ` (in % of one core: ${names.join(", ")})`;
-  const found = `other processes use ${formatPercent(othersTicks / total)} of all cores${details}`;
+  const share = formatSharePercent(othersTicks / total);
+  const found = `other processes use ${share} of all cores${details}`;
   if (othersTicks / total <= OTHER_CPU_FRACTION_MAX) return createGoodCheck(name, found);
   if (busiest.length === 0) {
     return createPoorCheck(
@@ -99,7 +107,7 @@ function checkStolen(before: Sample, after: Sample): DoctorCheck {
     return createUnknownCheck(name, "not reported by this system");
   }
   const found =
-    `${formatPercent(stolen / requested)} of the requested CPU time ` +
+    `${formatSharePercent(stolen / requested)} of the requested CPU time ` +
     "went to other virtual machines";
   if (stolen / requested <= STOLEN_FRACTION_MAX) return createGoodCheck(name, found);
   return createPoorCheck(
@@ -151,17 +159,13 @@ function checkMemoryPressure(before: Sample, after: Sample, elapsedNs: number): 
     return createUnknownCheck(name, "not reported by this system");
   }
   const fraction = (after.memoryStallNs - before.memoryStallNs) / elapsedNs;
-  const found = `processes waited for memory ${formatPercent(fraction)} of the time`;
+  const found = `processes waited for memory ${formatSharePercent(fraction)} of the time`;
   if (fraction <= MEMORY_STALL_FRACTION_MAX) return createGoodCheck(name, found);
   return createPoorCheck(
     name,
     found,
     "stop the processes that use the most memory: ps -eo rss,pid,args --sort=-rss | head",
   );
-}
-
-function formatPercent(fraction: number): string {
-  return `${formatDigits(100 * fraction)} %`;
 }
 
 const CPU_SYSFS_DIR = "/sys/devices/system/cpu";

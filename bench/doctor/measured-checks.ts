@@ -6,7 +6,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { formatBytes, formatDigits, formatNanoseconds } from "../../reports/format.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import type { Timer } from "../measure/time/timer.ts";
+import { sleep, type Timer } from "../measure/time/timer.ts";
 import {
   type CheckName,
   createGoodCheck,
@@ -155,7 +155,7 @@ export async function checkTimer(
   const { clock, timer } = machine;
   const lateness = await repeat(machine, signal, TIMER_COUNT, async () => {
     const dueNs = clock.now() + TIMER_NS;
-    await new Promise<void>((resolve) => void timer.after(TIMER_NS, resolve));
+    await sleep(timer, TIMER_NS);
     // Node rounds to milliseconds, so a timer may be up to 1 ms early.
     return Math.max(0, clock.now() - dueNs);
   });

@@ -31,6 +31,7 @@ import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { joinWithConjunction } from "../../reports/format.ts";
+import { sleep } from "../measure/time/timer.ts";
 import type { Recipe } from "./recipe.ts";
 import { describeUnusableTools, RECIPES } from "./recipes.ts";
 import { describeCompiler, omitRepeatedFixes } from "./tools.ts";
@@ -184,7 +185,7 @@ async function waitForLock(dir: string, options: BuildOptions): Promise<FolderLo
       if ((error as EngineError).code !== "ENGINE_LOCKED") throw error;
     }
     if (attempt === 0) options.report("waiting for another build of this driver");
-    await new Promise<void>((resolve) => options.timer.after(LOCK_RETRY_NS, resolve));
+    await sleep(options.timer, LOCK_RETRY_NS);
   }
 }
 

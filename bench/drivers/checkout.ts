@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { CheckoutState } from "../../engines/drivers/checkouts.ts";
+import { isDirectory, isFile } from "../system/files.ts";
 
 /** These hold what is installed or measured. The data of a gate has a checkout of its base. */
 const SKIPPED_FOLDERS = /^(?:\..*|node_modules|ringbench-data-.*)$/;
@@ -22,7 +23,7 @@ export function listMatchingFiles(root: string, pattern: RegExp): string[] {
     visited.add(real);
     return fs.readdirSync(dir).flatMap((name) => {
       const file = path.join(dir, name);
-      if (!isFolder(file)) return pattern.test(name) ? file : [];
+      if (!isDirectory(file)) return pattern.test(name) ? file : [];
       const isSkipped = dir === root && SKIPPED_IN_ROOT.includes(name);
       return isSkipped || SKIPPED_FOLDERS.test(name) ? [] : list(file);
     });
@@ -46,13 +47,9 @@ export function listEmbeddedFiles(sources: readonly string[], directive: RegExp)
     );
     return files.flatMap((name) => {
       const file = path.resolve(cwd, name);
-      return isFolder(file) ? listMatchingFiles(file, /./) : file;
+      return isDirectory(file) ? listMatchingFiles(file, /./) : file;
     });
   });
-}
-
-function isFolder(file: string): boolean {
-  return fs.statSync(file, { throwIfNoEntry: false })?.isDirectory() ?? false;
 }
 
 /** Returns "" if there is no such file. */
@@ -93,8 +90,4 @@ export function inspectCheckout(dir: string, inputs: readonly string[]): Checkou
   const hasUntracked = files.some((file) => !tracked.has(file));
   const status = runGit(dir, "status", "--porcelain", "--untracked-files=no", "--", ".");
   return { sources, commit, hasChanges: hasUntracked || status !== "" };
-}
-
-export function isFile(file: string): boolean {
-  return fs.statSync(file, { throwIfNoEntry: false })?.isFile() ?? false;
 }

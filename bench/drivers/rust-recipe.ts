@@ -2,8 +2,8 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { isFile } from "../system/files.ts";
 import {
-  isFile,
   listEmbeddedFiles,
   listMatchingFiles,
   listTrackedFiles,

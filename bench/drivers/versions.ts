@@ -15,8 +15,9 @@ import {
   isCheckoutInherited,
   setCheckoutState,
 } from "../../engines/drivers/checkouts.ts";
+import { isDirectory, isFile } from "../system/files.ts";
 import { UsageError } from "../system/usage.ts";
-import { inspectCheckout, isFile, listMatchingFiles } from "./checkout.ts";
+import { inspectCheckout, listMatchingFiles } from "./checkout.ts";
 import { createGoRecipe, listGoInputs } from "./go-recipe.ts";
 import { type EngineSource, FOLDER_ORIGIN, FROM_SOURCE, type Recipe } from "./recipe.ts";
 import {
@@ -203,7 +204,7 @@ function checkRelease(name: DriverName, release: string): void {
 }
 
 function readCheckout(name: DriverName, folder: string): CheckoutState {
-  if (!fs.statSync(folder, { throwIfNoEntry: false })?.isDirectory()) {
+  if (!isDirectory(folder)) {
     throw new Error(`${path.resolve(folder)} is no folder`);
   }
   const dir = fs.realpathSync(folder);

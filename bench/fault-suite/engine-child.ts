@@ -3,6 +3,7 @@
 // running, and not while it waits for a processor or the disk.
 
 import { type Child, HangFailure } from "../../engines/conformance/process.ts";
+import { signalAll } from "../system/process/process-tree.ts";
 import { ENGINE_RUNNING, SUITE_RUNNING } from "./messages.ts";
 import { readProcessActivity } from "./process-activity.ts";
 
@@ -74,7 +75,7 @@ export class EngineChild {
   }
 
   async kill(): Promise<void> {
-    if (this.#tracedPid !== undefined) killIfRunning(this.#tracedPid);
+    if (this.#tracedPid !== undefined) signalAll([this.#tracedPid], "SIGKILL");
     await this.#child.kill();
   }
 
@@ -117,13 +118,5 @@ export class StartTimeoutError extends Error {
   constructor(startMs: number) {
     super(`the engine did not start and create its first store within ${startMs / 1000} s`);
     this.name = "StartTimeoutError";
-  }
-}
-
-function killIfRunning(pid: number): void {
-  try {
-    process.kill(pid, "SIGKILL");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
 }

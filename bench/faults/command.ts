@@ -11,6 +11,7 @@ import { formatCommand } from "../../reports/format.ts";
 import { redactCommand, redactCommandOutput } from "../../reports/redaction/commands.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import { killOnExit } from "../system/process/reaper.ts";
+import { signalGroup } from "../system/process/run-process.ts";
 import { StoreError } from "../system/store-error.ts";
 
 /** The time limit of a command. */
@@ -103,16 +104,6 @@ function waitForExit(child: ChildProcess): Promise<string | undefined> {
       else resolve(code === null ? `was terminated by ${signal}` : `failed with exit code ${code}`);
     });
   });
-}
-
-function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  // The pid is undefined if the command could not be started.
-  if (pid === undefined) return;
-  try {
-    process.kill(-pid, signal);
-  } catch {
-    // The process group has already exited.
-  }
 }
 
 function readFirstLine(file: number): string {

@@ -5,7 +5,7 @@ import { ClusterError } from "../../cluster/errors.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import type { Timer } from "../measure/time/timer.ts";
+import { sleep, type Timer } from "../measure/time/timer.ts";
 
 export const HOST = "127.0.0.1";
 /**
@@ -36,7 +36,7 @@ export async function lockPorts(timer: Timer, onWait?: () => void): Promise<Fold
       if (!isHeld) return { release: () => {} };
     }
     if (attempts === ATTEMPTS_BEFORE_NOTICE) onWait?.();
-    await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
+    await sleep(timer, POLL_INTERVAL_NS);
   }
 }
 

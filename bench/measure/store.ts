@@ -98,15 +98,11 @@ export async function probeEngine(
   options: ProbeOptions,
 ): Promise<void> {
   const engine = await loadEngine(name);
-  const data = new DataDir(dataParent);
-  try {
-    const durability = engine.supports.durability[0]!;
-    const dir = data.emptyDir("probe");
-    if (isDriverEngine(name)) await probeDriver(name, dir, { durability, ...options });
-    else await (await engine.open(completeOptions({ durability, ...options, dir }))).close();
-  } finally {
-    data.close();
-  }
+  using data = new DataDir(dataParent);
+  const durability = engine.supports.durability[0]!;
+  const dir = data.emptyDir("probe");
+  if (isDriverEngine(name)) await probeDriver(name, dir, { durability, ...options });
+  else await (await engine.open(completeOptions({ durability, ...options, dir }))).close();
 }
 
 /** Resolves to the settings of a measured store in the engine's own syntax, if it has one. */

@@ -6,7 +6,7 @@
 import { WriteBatch } from "../../engines/batch.ts";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import type { Timer } from "./time/timer.ts";
+import { sleep, type Timer } from "./time/timer.ts";
 
 const POLL_INTERVAL_NS = 1e6;
 /**
@@ -27,7 +27,7 @@ export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock
     let lowest = readDebtBytes();
     let sinceNs = clock.now();
     while (lowest > 0 && clock.now() - sinceNs < STALL_TIMEOUT_NS) {
-      await new Promise<void>((resolve) => timer.after(POLL_INTERVAL_NS, resolve));
+      await sleep(timer, POLL_INTERVAL_NS);
       const left = readDebtBytes();
       if (left < lowest) [lowest, sinceNs] = [left, clock.now()];
     }

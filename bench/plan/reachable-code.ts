@@ -16,6 +16,7 @@ import { isBuiltin } from "node:module";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { hashLargeFile } from "../system/file-hash.ts";
+import { listEntries } from "../system/files.ts";
 import { computeSha256 } from "../system/package-info.ts";
 import { isOwnSource } from "../system/source-hash.ts";
 import { findImports, isFile, isRelativeSpecifier, resolveImport } from "./imports.ts";
@@ -192,7 +193,7 @@ function listFiles(
   isWanted: (entry: fs.Dirent) => boolean,
   depth = Number.POSITIVE_INFINITY,
 ): string[] {
-  return readFolder(dir)
+  return listEntries(dir)
     .filter((entry) => !/^\.|^node_modules$/.test(entry.name) && isWanted(entry))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((entry) => {
@@ -200,13 +201,4 @@ function listFiles(
       if (entry.isDirectory()) return depth > 0 ? listFiles(file, isWanted, depth - 1) : [];
       return entry.isFile() || isFile(file) ? [file] : [];
     });
-}
-
-function readFolder(dir: string): fs.Dirent[] {
-  try {
-    return fs.readdirSync(dir, { withFileTypes: true });
-  } catch {
-    // Node cannot load code from a folder that is unreadable or has just been removed.
-    return [];
-  }
 }

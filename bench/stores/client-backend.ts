@@ -4,6 +4,7 @@
 // In a store that keeps siblings, a write carries the context of the step's earlier read of that
 // key. Without such a read it reads first, as the updates of other workloads do.
 
+import { toMapKey } from "../../cluster/wire/bytes.ts";
 import type { StoreCalls } from "../../reports/model/result.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import type { Entry } from "../../workloads/steps/public.ts";
@@ -175,10 +176,6 @@ function createScanOptionError(option: string): WorkloadError {
   const problem = `clusters and databases do not support the option ${option} of scan`;
   const fix = "remove it from the workload file, or measure a single engine";
   return new WorkloadError("WORKLOAD_MODULE", `${problem}; ${fix}`);
-}
-
-function toMapKey(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }
 
 /** Like `Promise.all`, but waits for all requests even if one fails, so none outlives its step. */

@@ -4,6 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
+import { isDirectory, listEntries } from "./files.ts";
 import { removeOnExit } from "./process/reaper.ts";
 import { removeFolders } from "./process/resources.ts";
 
@@ -100,7 +101,7 @@ function tryMakeFolder(dir: string): boolean {
     fs.mkdirSync(dir);
     return true;
   } catch (error) {
-    if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return false;
+    if (isDirectory(dir)) return false;
     throw error;
   }
 }
@@ -123,12 +124,7 @@ export function findLeftoverDataDirs(parent: string): string[] {
 }
 
 function listFolderNames(dir: string): string[] {
-  try {
-    const entries = fs.readdirSync(dir, { withFileTypes: true });
-    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
-  } catch {
-    return [];
-  }
+  return listEntries(dir).flatMap((entry) => (entry.isDirectory() ? entry.name : []));
 }
 
 function isLeftover(name: string): boolean {

@@ -5,6 +5,7 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { quoteShellArg } from "../../reports/format.ts";
 import { findExistingAncestor, findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
+import { isDirectory, readTextOrEmpty } from "./files.ts";
 import { removeFolders } from "./process/resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
@@ -18,7 +19,7 @@ const DEFAULT_FOLDER = "results";
  */
 export function resolveResultFile(given: string): string {
   // For a missing file, the reader reports the error.
-  if (!fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) return given;
+  if (!isDirectory(given)) return given;
   const file = path.join(given, "result.json");
   if (fs.existsSync(file)) return file;
   throw new UsageError(`cannot find result.json in ${given}${suggestJoining(given)}`);
@@ -81,7 +82,7 @@ export function checkFolder(flag: string, given: string | undefined, fix?: strin
 /** Node has no call for the name of another user. Users of a directory service keep their ID. */
 function describeOwner(file: string): string {
   const { uid } = fs.statSync(file);
-  const users = fs.existsSync("/etc/passwd") ? fs.readFileSync("/etc/passwd", "utf8") : "";
+  const users = readTextOrEmpty("/etc/passwd");
   const name = new RegExp(`^([^:\\n]+):[^:\\n]*:${uid}:`, "m").exec(users)?.[1];
   return `user ${name ?? uid}`;
 }

@@ -11,7 +11,7 @@ import assert from "node:assert";
 import { formatCommand } from "../../reports/format.ts";
 import { redactCommand } from "../../reports/redaction/commands.ts";
 import { RunningCommand, startDetachedCommand } from "../faults/command.ts";
-import type { Timer } from "../measure/time/timer.ts";
+import { sleep, type Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { atExit } from "../system/process/at-exit.ts";
 import { StoreError } from "../system/store-error.ts";
@@ -169,7 +169,7 @@ async function waitForRecovery(
         if (client.codeOf(error) === undefined) throw error;
         if (isTimedOut) throw createUnreachableError(error as Error);
       }
-      await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_MS * 1e6, resolve));
+      await sleep(timer, POLL_INTERVAL_MS * 1e6);
     }
   } finally {
     cancel();

@@ -10,6 +10,7 @@ import { NodeProcessObserver } from "../addons/explain/node-process-observer.ts"
 import { NodeMeters } from "../costs/node-meters.ts";
 import { createProcessCounters } from "../measure/costs/process-costs.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
+import { sleep } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
@@ -272,7 +273,7 @@ async function createConnectedTarget(
     fill: async (load) => {
       await fill(load);
       // The loaded records must reach distant replicas before the measurement reads them there.
-      if (wanMs > 0) await new Promise<void>((resolve) => void timer.after(2e6 * wanMs, resolve));
+      if (wanMs > 0) await sleep(timer, 2e6 * wanMs);
     },
     open,
     switchQuorum: (next) => {

@@ -14,7 +14,7 @@ import type { NodeMeters } from "../costs/node-meters.ts";
 import { type PortBlock, reservePortBlock } from "../faults/port-block.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import type { NodeCounters } from "../measure/record/node-counters.ts";
-import type { Timer } from "../measure/time/timer.ts";
+import { sleep, type Timer } from "../measure/time/timer.ts";
 import { ActivityReader } from "../stores/cluster/activity-channel.ts";
 import { readWanMs, waitForClusterReady } from "../stores/cluster/cluster-ready.ts";
 import { toMeteredCommand, toProfiledCommand } from "../stores/cluster/node-command.ts";
@@ -208,7 +208,8 @@ export class TemporaryCluster {
   async stopNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#exits.expectExit(id);
     this.#signal(id, signal);
-    while (findNodePid(this.#dir, id) !== undefined) await this.#sleep(POLL_INTERVAL_MS);
+    while (findNodePid(this.#dir, id) !== undefined)
+      await sleep(this.#timer, POLL_INTERVAL_MS * 1e6);
     this.#pids.delete(id);
   }
 
@@ -294,7 +295,7 @@ export class TemporaryCluster {
     this.#exits.expectAllExits();
     // Use SIGKILL: the data is about to be removed, and a graceful shutdown would wait for
     // unresponsive nodes.
-    await stopAll(this.#dir, (ms) => this.#sleep(ms), "SIGKILL");
+    await stopAll(this.#dir, this.#timer, "SIGKILL");
     this.#ports.release();
     await this.#links?.close();
     this.#groups.close();
@@ -316,10 +317,6 @@ export class TemporaryCluster {
     } catch {
       // The node has already exited.
     }
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#timer.after(ms * 1e6, resolve));
   }
 }
 

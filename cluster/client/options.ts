@@ -1,6 +1,6 @@
 // The options of a client and of its requests, with their defaults.
 
-import { ClusterError } from "../errors.ts";
+import { createSettingsError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { Consistency } from "../replication/consistency.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -131,8 +131,4 @@ export function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientO
 export function checkTimeout(name: string, ms: number): void {
   if (ms > 0 && ms <= TIMEOUT_MS_MAX) return;
   throw createSettingsError(`${name} must be above 0 and at most ${TIMEOUT_MS_MAX} ms, got ${ms}`);
-}
-
-function createSettingsError(message: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", message);
 }

@@ -40,14 +40,6 @@ export class IntervalWindow {
     const { mean } = this;
     return Math.max(0, this.#sumOfSquares / this.#intervals.length - mean * mean);
   }
-
-  /** The intervals, oldest first. */
-  toArray(): number[] {
-    return [
-      ...this.#intervals.slice(this.#nextIndex),
-      ...this.#intervals.slice(0, this.#nextIndex),
-    ];
-  }
 }
 
 /**

@@ -4,7 +4,7 @@
 //  1. A pair consists of a partition and one of its other replicas. Each pair is due once per
 //     interval. Initially the pairs are spread randomly over one interval.
 //  2. The pair that has been due for longest is compared next, unless comparisons are running with
-//     `exchangesMax` other nodes, or `concurrentPartitions` of them with the same node.
+//     EXCHANGES_MAX other nodes, or `concurrentPartitions` of them with the same node.
 //  3. The pair is due again one interval later, plus or minus 10%, or sooner if the comparison did
 //     not complete.
 //
@@ -22,6 +22,9 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import type { ComparisonReport } from "./events.ts";
 import type { Partition } from "./index/key-index.ts";
 
+/** The maximum number of nodes with which this node compares at a time. */
+const EXCHANGES_MAX = 2;
+
 interface ScheduleOptions {
   /** The time between two comparisons of a pair. Default: 600,000. */
   readonly intervalMs?: number;
@@ -29,8 +32,6 @@ interface ScheduleOptions {
   readonly isAutomatic?: boolean;
   /** The delay before an incomplete comparison is retried. Default: 10,000. */
   readonly retryMs?: number;
-  /** The maximum number of nodes with which this node compares at a time. Default: 2. */
-  readonly exchangesMax?: number;
   /** The maximum number of concurrent comparisons with one node. Default: 16. */
   readonly concurrentPartitions?: number | undefined;
 }
@@ -72,7 +73,6 @@ export class Schedule {
   readonly #intervalMs: number;
   readonly #isAutomatic: boolean;
   readonly #retryMs: number;
-  readonly #exchangesMax: number;
   readonly #concurrentPartitions: number;
   /** The number of running comparisons with each node that has any. */
   readonly #busyPeers = new Map<NodeId, number>();
@@ -86,7 +86,6 @@ export class Schedule {
     this.#intervalMs = options.intervalMs ?? NODE_DEFAULTS.antiEntropyIntervalMs;
     this.#isAutomatic = options.isAutomatic ?? true;
     this.#retryMs = Math.min(options.retryMs ?? 10_000, this.#intervalMs);
-    this.#exchangesMax = options.exchangesMax ?? 2;
     this.#concurrentPartitions = options.concurrentPartitions ?? NODE_DEFAULTS.concurrentPartitions;
   }
 
@@ -186,7 +185,7 @@ export class Schedule {
 
   #mayCompareWith(peer: NodeId): boolean {
     const running = this.#busyPeers.get(peer);
-    if (running === undefined) return this.#busyPeers.size < this.#exchangesMax;
+    if (running === undefined) return this.#busyPeers.size < EXCHANGES_MAX;
     return running < this.#concurrentPartitions;
   }
 

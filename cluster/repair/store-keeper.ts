@@ -27,6 +27,7 @@ import type {
 } from "../../engines/engine.ts";
 import {
   EngineError,
+  ignoreEngineError,
   isCorruptionError,
   isFatalEngineError,
   NativeWriteError,
@@ -283,10 +284,6 @@ export class StoreKeeper<S extends ManagedStore> {
     if (isCorruptionError(error)) runtime.probes.mark("a damaged store was set aside");
     onEvent({ kind: "store-set-aside", atMs: runtime.clock.nowMs(), store, dir });
   }
-}
-
-function ignoreEngineError(error: unknown): void {
-  if (!(error instanceof EngineError)) throw error;
 }
 
 export interface EngineStoreOptions {

@@ -20,6 +20,7 @@ import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import { NODE_DEFAULTS } from "../node-defaults.ts";
 import type { NodeClock, NodeId, NodeProbes } from "../runtime.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import {
   addHintCounters,
   Backlog,
@@ -289,7 +290,7 @@ export interface HintObserver {
 
 /** Formats the keyspace and the key as a map key, without the target. */
 function formatHintKey({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
-  return `${keyspace}/${Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")}`;
+  return `${keyspace}/${toMapKey(key)}`;
 }
 
 /** The inverse of `formatHintKey`. It relies on keyspace names not containing "/". */

@@ -22,7 +22,7 @@
 // so counting is a simple loop over them.
 
 import assert from "node:assert";
-import { ClusterError, type ClusterErrorCode } from "../errors.ts";
+import { type ClusterErrorCode, createSettingsError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
 import { NO_DCS, withDc } from "../wire/bytes.ts";
@@ -149,7 +149,7 @@ function createLevelRequirement(level: Level, context: RequirementContext): Quor
   }
 }
 
-function computeMajority(replicas: number): number {
+export function computeMajority(replicas: number): number {
   return Math.floor(replicas / 2) + 1;
 }
 
@@ -220,10 +220,6 @@ function checkCount(label: string, value: number, min: number, context: Requirem
   throw createSettingsError(
     `${label} ${value} ${problem} of keyspace ${name}: use an integer from ${min} to ${n}`,
   );
-}
-
-function createSettingsError(message: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", message);
 }
 
 /**

@@ -93,17 +93,6 @@ export class Topology {
     return created;
   }
 
-  /** Returns all other nodes that are primaries for some key for which `node` is a primary too. */
-  neighboursOf(node: NodeId): readonly NodeId[] {
-    const found = new Set<NodeId>();
-    for (let vnode = 0; vnode < this.ring.tokens.length; vnode++) {
-      const { nodes } = this.#lists.at(vnode);
-      if (nodes.includes(node)) for (const other of nodes) found.add(other);
-    }
-    found.delete(node);
-    return [...found].sort();
-  }
-
   /** Returns the data centre of a node; undefined if it is neither on the ring nor pending. */
   dcOf(node: NodeId): string | undefined {
     return this.#dcs.get(node);

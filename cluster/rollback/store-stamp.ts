@@ -15,7 +15,7 @@
 //  I2. If a run was confirmed and the store is then rolled back to an earlier one, no later run is
 //      confirmed while any member keeps its record.
 
-import { EngineError } from "../../engines/errors.ts";
+import { ignoreEngineError } from "../../engines/errors.ts";
 import { InterruptiblePauses } from "../repair/pacing.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import {
@@ -308,9 +308,4 @@ export class StoreStamp {
     }
     this.#isTicking = false;
   }
-}
-
-/** A store that cannot be written to reports that itself. */
-function ignoreEngineError(error: unknown): void {
-  if (!(error instanceof EngineError)) throw error;
 }

@@ -16,6 +16,7 @@
 import { flushCompileCache } from "node:module";
 import { createInterface } from "node:readline";
 import { findErrorPosition } from "../error-position.ts";
+import { getErrorMessage } from "../errors.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import type { ConformanceOptions } from "./case.ts";
 import { describeError, getEngineErrorCode } from "./expect.ts";
@@ -97,8 +98,4 @@ async function tryLoadSubject(
     send({ kind: "unusable", code: getEngineErrorCode(error), message, position });
     return undefined;
   }
-}
-
-function getErrorMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

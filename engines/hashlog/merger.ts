@@ -79,7 +79,6 @@ export class Merger {
   #cooldownBytes = 0;
   /** The last failure, for `stats`. */
   failure: EngineError | undefined;
-  merges = 0;
   stalls = 0;
   stallNs = 0;
 
@@ -193,7 +192,6 @@ export class Merger {
       return;
     }
     if (job.isDone) {
-      this.merges++;
       const gainBytes = job.bytesRead - job.bytesWritten;
       if (gainBytes < job.bytesRead * GAIN_FRACTION_MIN) this.#cooldownBytes = job.bytesRead / 2;
       this.#end();

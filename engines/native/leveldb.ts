@@ -542,12 +542,7 @@ export class GroupedCommits implements CommitQueue {
 
   #gather(): Group {
     if (this.#gathering === undefined) {
-      let resolve: () => void = ignore;
-      let reject: (error: unknown) => void = ignore;
-      const promise = new Promise<void>((onDone, onFailed) => {
-        resolve = onDone;
-        reject = onFailed;
-      });
+      const { promise, resolve, reject } = Promise.withResolvers<void>();
       this.#gathering = { batch: this.#store.batch(), promise, resolve, reject };
       if (this.#committing === undefined) queueMicrotask(this.#start);
     }

@@ -98,7 +98,6 @@ interface LmdbStore {
   readonly lastSize: number;
   put(key: Uint8Array, value: Uint8Array): Promise<boolean>;
   remove(key: Uint8Array): Promise<boolean>;
-  putSync(key: Uint8Array, value: Uint8Array): boolean;
   removeSync(key: Uint8Array): boolean;
   transactionSync(action: () => void, flags: number): void;
   /** Returns records, or only keys with `values: false`. */

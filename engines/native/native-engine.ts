@@ -23,7 +23,13 @@ import type {
   ScanOptions,
   VerifyReport,
 } from "../engine.ts";
-import { EngineError, type EngineErrorCode, ioError, NativeWriteError } from "../errors.ts";
+import {
+  EngineError,
+  type EngineErrorCode,
+  getErrorMessage,
+  ioError,
+  NativeWriteError,
+} from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import type { ScanBounds } from "../scan.ts";
 import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
@@ -525,7 +531,7 @@ export function convertNativeError(cause: unknown, what: string, file: string): 
   if (code === "LEVEL_DATABASE_NOT_OPEN" && inner instanceof Error) {
     return convertNativeError(inner, what, file);
   }
-  const message = cause instanceof Error ? cause.message : String(cause);
+  const message = getErrorMessage(cause);
   if (message.includes("MDB_READERS_FULL")) {
     const advice = "close snapshots, cursors or iterators that are no longer needed";
     return new EngineError("ENGINE_LIMIT", `${what}: too many open readers; ${advice}`, { cause });

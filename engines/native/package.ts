@@ -2,7 +2,7 @@
 
 import { createRequire } from "node:module";
 import path from "node:path";
-import { EngineError } from "../errors.ts";
+import { EngineError, getErrorMessage } from "../errors.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 
 const require = createRequire(import.meta.url);
@@ -20,7 +20,7 @@ export async function loadPackage(
     return await load();
   } catch (cause) {
     const { code } = cause as { code?: string };
-    const [reason] = String(cause instanceof Error ? cause.message : cause).split("\n");
+    const [reason] = getErrorMessage(cause).split("\n");
     throw new EngineError(
       "ENGINE_UNAVAILABLE",
       code === "ERR_MODULE_NOT_FOUND" && readInstalledVersion(packageName) === NOT_INSTALLED

@@ -375,12 +375,6 @@ export class Histogram extends CellCounts {
     return values;
   }
 
-  /** Percentage of values at or below a value, within the resolution; 100 when empty. */
-  percentileAtOrBelow(value: number): number {
-    if (this.totalCount === 0) return 100;
-    return (100 * this.countBetween(0, value)) / this.totalCount;
-  }
-
   /** The number of values from `low` to `high` inclusive, within the histogram's resolution. */
   countBetween(low: number, high: number): number {
     const first = Math.max(this.layout.indexOf(low), this.minIndex);

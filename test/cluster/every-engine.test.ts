@@ -14,11 +14,8 @@ import { systemTimer } from "../../bench/measure/time/timer.ts";
 import { waitForClusterReady } from "../../bench/stores/cluster/cluster-ready.ts";
 import { connectCluster } from "../../bench/stores/cluster/connect-cluster.ts";
 import { readNodeConfig } from "../../bench/stores/cluster/node-settings.ts";
-import {
-  findNodePid,
-  processExists,
-  readNodeList,
-} from "../../bench/stores/cluster/process-cluster.ts";
+import { findNodePid, readNodeList } from "../../bench/stores/cluster/process-cluster.ts";
+import { isRunning } from "../../bench/system/data-dir.ts";
 import type { RequestOptions } from "../../cluster/client/options.ts";
 import type { ClusterClient } from "../../cluster/client.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
@@ -131,7 +128,7 @@ async function run(dir: string, ...args: string[]): Promise<void> {
 async function kill(dir: string, id: string): Promise<void> {
   const pid = findNodePid(dir, id)!;
   process.kill(pid, "SIGKILL");
-  await vi.waitFor(() => expect(processExists(pid)).toBe(false), POLLING);
+  await vi.waitFor(() => expect(isRunning(pid)).toBe(false), POLLING);
 }
 
 async function countHints(dir: string): Promise<number> {

@@ -31,13 +31,7 @@ export class KeyTable {
     return this.#starts[this.#count]!;
   }
 
-  /** Returns the number of a key; a new key gets the previous `count`. */
-  intern(key: string): number {
-    const bytes = Buffer.from(key);
-    return this.internBytes(bytes, 0, bytes.length);
-  }
-
-  /** Like `intern`, for the key from `start` to `end`, which may contain any bytes. */
+  /** Returns the number of the key from `start` to `end`; a new key gets the previous `count`. */
   internBytes(bytes: Uint8Array, start: number, end: number): number {
     const hash = hashBytes(bytes, start, end);
     const slot = this.#findSlot(hash, bytes, start, end);

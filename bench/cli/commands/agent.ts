@@ -1,5 +1,6 @@
 // `ringbench agent`: generates load on a cluster on behalf of a runner on another machine.
 
+import { aborted } from "node:util";
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/commands/cluster.ts";
 import { exitWhenStdinCloses } from "../../system/folders.ts";
@@ -59,9 +60,7 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   const { address } = agent;
   const document: StartedAgent = { address, pid: process.pid };
   context.out(json ? `${JSON.stringify(document)}\n` : `listening on ${address}\n`);
-  await new Promise<void>((resolve) => {
-    interrupt.signal.addEventListener("abort", () => resolve(), { once: true });
-  });
+  await aborted(interrupt.signal, agent);
   agent.close();
   interrupt.close();
   return Exit.ok;

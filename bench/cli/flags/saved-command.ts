@@ -4,7 +4,6 @@
 //     engines: [lsm, hashlog]
 //     value: [400, 1KiB]
 
-import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import { Document, visit } from "yaml";
@@ -17,6 +16,7 @@ import type { FileSpec } from "../../spec/fields.ts";
 import { commandSchema, SAVED_COMMANDS } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
 import { makeFolders } from "../../system/data-dir.ts";
+import { isFile } from "../../system/files.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import type { FileKind } from "../../system/output/file-kinds.ts";
 import { hideSecrets } from "../../system/redaction.ts";
@@ -60,7 +60,7 @@ export class SavedCommand {
    * @param invoker the command that received the file; its own flags override those in the file
    */
   static read(file: string, invoker?: Command): SavedCommand | undefined {
-    if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
+    if (!isFile(file)) return undefined;
     let source: YamlSource;
     try {
       // The failsafe schema reads all values as strings, so 010 is not octal and the engine name

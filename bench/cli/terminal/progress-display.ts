@@ -5,6 +5,7 @@
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
 
+import { styleText } from "node:util";
 import { formatComputedValues } from "../../../reports/analysis/metrics/computed.ts";
 import { isAllFailed, isSingleOperation } from "../../../reports/analysis/metrics/latencies.ts";
 import {
@@ -390,7 +391,7 @@ export class ProgressDisplay {
   }
 
   #red(text: string): string {
-    return this.#terminal.colour ? `\x1b[31m${text}\x1b[39m` : text;
+    return this.#terminal.colour ? styleText("red", text, { validateStream: false }) : text;
   }
 }
 

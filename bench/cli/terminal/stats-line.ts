@@ -2,6 +2,11 @@
 // over the runs.
 
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
+import {
+  computeCacheHitRate,
+  computeFalsePositiveRate,
+  toFiniteNumber,
+} from "../../../reports/analysis/metrics/engine-ratios.ts";
 import { NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
 import {
   ENGINE_MEMORY,
@@ -120,25 +125,4 @@ function describeStalls(stalls: number | undefined, stallNs: number | undefined)
 
 function describeFraction(name: string, fraction: number | undefined): string[] {
   return fraction === undefined ? [] : [`${name}: ${formatDigits(100 * fraction)} %`];
-}
-
-/** Undefined when there were no lookups. */
-function computeCacheHitRate(stats: Stats): number | undefined {
-  const hits = toFiniteNumber(stats.cacheHits);
-  const misses = toFiniteNumber(stats.cacheMisses);
-  if (hits === undefined || misses === undefined || hits + misses === 0) return undefined;
-  return hits / (hits + misses);
-}
-
-/** Returns the fraction of filter checks that were false positives. */
-function computeFalsePositiveRate(stats: Stats): number | undefined {
-  const checks = toFiniteNumber(stats.filterChecks);
-  const falsePositives = toFiniteNumber(stats.filterFalsePositives);
-  return checks === undefined || falsePositives === undefined || checks === 0
-    ? undefined
-    : falsePositives / checks;
-}
-
-function toFiniteNumber(value: unknown): number | undefined {
-  return typeof value === "number" && Number.isFinite(value) ? value : undefined;
 }

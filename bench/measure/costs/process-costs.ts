@@ -3,6 +3,7 @@
 
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { sum } from "../../../engines/sum.ts";
+import { tryRead } from "../../system/files.ts";
 import {
   CostMeter,
   type Costs,
@@ -115,12 +116,4 @@ function addCosts(a: Costs, b: Costs): Costs {
     else if (value === other) total[name] = value;
   }
   return total as unknown as Costs;
-}
-
-function tryRead<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch {
-    return undefined;
-  }
 }

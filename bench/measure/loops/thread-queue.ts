@@ -124,9 +124,4 @@ export class ThreadQueue {
       readyNs[client] = returnedNs[client]! - stoppedNs;
     }
   }
-
-  /** Returns how long a client has waited for the store when its operation is sent at `nowNs`. */
-  measureWaitNs(client: number, nowNs: number): number {
-    return Math.max(0, nowNs - this.#stoppedNs - this.#readyNs[client]!);
-  }
 }

@@ -16,7 +16,7 @@
 //     slow, and neither reflects the speed of the store.
 
 import assert from "node:assert/strict";
-import { EngineError } from "../../../engines/errors.ts";
+import { EngineError, getErrorMessage } from "../../../engines/errors.ts";
 import { sum } from "../../../engines/sum.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Histogram } from "../../../reports/hdr/histogram.ts";
@@ -223,7 +223,7 @@ export class Recorder {
     this.lastError = error;
     if (this.#errorSamples.length >= ERROR_SAMPLES_MAX) return;
     const code = error instanceof EngineError ? `${error.code}: ` : "";
-    const sample = code + (error instanceof Error ? error.message : String(error));
+    const sample = code + getErrorMessage(error);
     if (!this.#errorSamples.includes(sample)) this.#errorSamples.push(sample);
   }
 

@@ -73,3 +73,20 @@ function scheduleLongDelay(delayMs: number, callback: () => void): () => void {
   wait();
   return () => clearTimeout(handle);
 }
+
+/** Resolves after `delayNs`, or as soon as the signal aborts. */
+export function sleep(
+  timer: Pick<Timer, "after">,
+  delayNs: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      cancel();
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const cancel = timer.after(delayNs, signal === undefined ? resolve : end);
+    signal?.addEventListener("abort", end);
+  });
+}

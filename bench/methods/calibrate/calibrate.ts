@@ -83,27 +83,23 @@ export async function calibrateCosts(
   const { signal, onProgress } = options;
   // The code is read first, since the user may edit it while the nodes run.
   const fitted = identifyFittedCode(options.engine);
-  const dataDir = new DataDir(options.dataParent);
-  try {
-    const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
+  using dataDir = new DataDir(options.dataParent);
+  const measured = await meterNodes(options, dataDir.emptyDir("nodes"));
+  if (signal.aborted) return undefined;
+  const profile = fitProfile(options, measured, dataDir.path);
+  const pairs: [PlainLoadOutcome, PlainLoadOutcome][] = [];
+  for (const [i, load] of CHECKED_LOADS.entries()) {
+    onProgress("checking the fit in virtual time", 0.9 + (0.1 * i) / CHECKED_LOADS.length);
+    const simulated = await simulateLoad(options, load, profile);
     if (signal.aborted) return undefined;
-    const profile = fitProfile(options, measured, dataDir.path);
-    const pairs: [PlainLoadOutcome, PlainLoadOutcome][] = [];
-    for (const [i, load] of CHECKED_LOADS.entries()) {
-      onProgress("checking the fit in virtual time", 0.9 + (0.1 * i) / CHECKED_LOADS.length);
-      const simulated = await simulateLoad(options, load, profile);
-      if (signal.aborted) return undefined;
-      for (const real of measured) if (real.load === load) pairs.push([simulated, real]);
-    }
-    const computeError = (metric: keyof PlainLoadOutcome) => {
-      const errors = pairs.map(([simulated, real]) => simulated[metric] / real[metric] - 1);
-      return Math.min(ERROR_MAX, roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median));
-    };
-    const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
-    return { ...profile, ...fitted, error: { throughput: throughput!, p50: p50!, p99: p99! } };
-  } finally {
-    dataDir.close();
+    for (const real of measured) if (real.load === load) pairs.push([simulated, real]);
   }
+  const computeError = (metric: keyof PlainLoadOutcome) => {
+    const errors = pairs.map(([simulated, real]) => simulated[metric] / real[metric] - 1);
+    return Math.min(ERROR_MAX, roundToThreeDigits(computeSpread(errors.map(Math.abs))!.median));
+  };
+  const [throughput, p50, p99] = (["opsPerSec", "p50Ns", "p99Ns"] as const).map(computeError);
+  return { ...profile, ...fitted, error: { throughput: throughput!, p50: p50!, p99: p99! } };
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Connection } from "../../../cluster/transport/grpc/connect.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import type { MeteredStep } from "../../costs/cpu-meter.ts";
 import { NodeMeters } from "../../costs/node-meters.ts";
-import type { Timer } from "../../measure/time/timer.ts";
+import { sleep, type Timer } from "../../measure/time/timer.ts";
 import { ClusterStoreClient } from "../../stores/cluster/cluster-client.ts";
 import { connectClients } from "../../stores/cluster/cluster-clients.ts";
 import { createMeasuredKeyspace } from "../../stores/cluster/measured-cluster.ts";
@@ -98,7 +98,7 @@ export class MeteredCluster {
     const records =
       this.#recordsByValueBytes.get(valueBytes) ?? (await writeRecords(client, valueBytes));
     this.#recordsByValueBytes.set(valueBytes, records);
-    const pause = () => new Promise<void>((resolve) => void timer.after(1e6 * pauseMs!, resolve));
+    const pause = () => sleep(timer, 1e6 * pauseMs!);
     const limits = { signal, durationMsMax: durationMs, operationsMax: Number.POSITIVE_INFINITY };
     await meters.reset(() => slowness, true);
     const loop = { ...load, ...limits, clock, records, ...(pauseMs && { pause }) };

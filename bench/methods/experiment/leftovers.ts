@@ -48,8 +48,6 @@ async function removeData(context: HostContext, data: string): Promise<void> {
   // Imported lazily: loading gRPC takes longer than starting an experiment, and most experiments
   // have no cluster to stop.
   const { isCluster, stopAll } = await import("../../stores/cluster/process-cluster.ts");
-  const sleep = (ms: number) =>
-    new Promise<void>((resolve) => void context.timer.after(ms * 1e6, resolve));
-  for (const dir of subdirs.filter(isCluster)) await stopAll(dir, sleep, "SIGKILL");
+  for (const dir of subdirs.filter(isCluster)) await stopAll(dir, context.timer, "SIGKILL");
   fs.rmSync(data, { recursive: true, force: true });
 }

@@ -11,6 +11,7 @@ import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { AgeingWorkload } from "../../../workloads/ageing/ageing-workload.ts";
 import { findAgeingPhase, IDLE_SECONDS } from "../../../workloads/ageing/phases.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
+import { sleep } from "../../measure/time/timer.ts";
 import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
 import { type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
 import { createStoreState, Execution, type StoreState } from "../measurement/execution.ts";
@@ -119,8 +120,7 @@ class AgeingStore {
     await this.#target.open(this.#runs[0]!.durability);
     // The seeks last a second, unless the user has set a shorter time for all phases.
     const steps = Math.ceil(10 * IDLE_SECONDS * workload.seconds!);
-    for (let step = 0; step < steps && !signal.aborted; step++)
-      await new Promise<void>((resolve) => timer.after(1e8, resolve));
+    for (let step = 0; step < steps && !signal.aborted; step++) await sleep(timer, 1e8);
   }
 
   async #holdSnapshot(run: PlannedRun): Promise<Row> {

@@ -7,6 +7,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { RoundSlice } from "../../../reports/model/row/rounds.ts";
 import type { NodeCounters } from "../../measure/record/node-counters.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
+import { sleep } from "../../measure/time/timer.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
 
 const POLL_INTERVAL_NS = 1e6;
@@ -38,7 +39,7 @@ export async function waitForCatchUp(
     if (count === 0) break;
     if (count < fewest.count) fewest = { count, atNs: nowNs };
     if (nowNs - fewest.atNs > 1e9 * STALL_SECONDS_MAX) throw createStallError(nodes);
-    await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
+    await sleep(timer, POLL_INTERVAL_NS);
   }
   return busyUntilNs - startNs;
 }

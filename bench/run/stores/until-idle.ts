@@ -12,7 +12,7 @@
 
 import type { Engine } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
-import type { Timer } from "../../measure/time/timer.ts";
+import { sleep, type Timer } from "../../measure/time/timer.ts";
 
 /**
  * An engine is idle if it uses less than this fraction of a core and writes nothing for IDLE_CHECKS
@@ -105,7 +105,7 @@ export async function waitUntilIdle(
   let lastDebtNs = start.ns;
   let before = start;
   for (let idle = options.isBrief ? IDLE_CHECKS - 1 : 0; ;) {
-    await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));
+    await sleep(process.timer, IDLE_CHECK_NS);
     const now = takeSample();
     const isIdle = hasBeenIdle(before, now);
     idle = isIdle ? idle + 1 : 0;

@@ -20,6 +20,7 @@ import {
 import { observeWrites, spreadWrites, WriteLog } from "../../measure/checks/observed-writes.ts";
 import { findDriverEngine } from "../../measure/native/native-clients.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
+import { sleep } from "../../measure/time/timer.ts";
 import type { PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
 import type {
@@ -238,7 +239,7 @@ async function readDigest(store: MeasuredStore, key: Uint8Array, { timer }: Time
     const found = await client.getFromAll(key).catch(() => undefined);
     if (found?.values.length === 0) return computeDigest(undefined);
     if (found) return computeDigest(Buffer.concat(found.values.toSorted(Buffer.compare)));
-    await new Promise<void>((resolve) => void timer.after(RETRY_DELAY_NS, resolve));
+    await sleep(timer, RETRY_DELAY_NS);
   }
   return undefined;
 }

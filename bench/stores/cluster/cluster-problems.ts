@@ -10,6 +10,7 @@ import { decodeRing } from "../../../cluster/ring/encoding.ts";
 import { MARKER_NAME } from "../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../engines/verify/verify-folder.ts";
+import { isDirectory } from "../../system/files.ts";
 import { readFolderMarker } from "./cluster-folder.ts";
 import { parseClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
@@ -47,8 +48,7 @@ export function isClusterFolder(dir: string): boolean {
 }
 
 function hasStores(dir: string): boolean {
-  const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
-  return isFolder && listStoreFolders(dir).length > 0;
+  return isDirectory(dir) && listStoreFolders(dir).length > 0;
 }
 
 /** As in every FolderProblem, `cure` is the advice on how to fix the problem. */

@@ -7,7 +7,7 @@ import { nodeConfigSchema } from "../../../cluster/server/node-config.ts";
 import { loadSecurity } from "../../../cluster/server/security.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
-import type { Timer } from "../../measure/time/timer.ts";
+import { sleep, type Timer } from "../../measure/time/timer.ts";
 import { readNodeConfig } from "./node-settings.ts";
 import { readSharedSettings } from "./process-cluster.ts";
 
@@ -68,7 +68,7 @@ export async function waitForReaders(
     });
     const hasAllData = states.every((state) => !state?.lacking?.length);
     if (problems.length === 0 && hasAllData) break;
-    await new Promise<void>((resolve) => void timer.after(READY_POLL_INTERVAL_MS * 1e6, resolve));
+    await sleep(timer, READY_POLL_INTERVAL_MS * 1e6);
   }
   return problems;
 }

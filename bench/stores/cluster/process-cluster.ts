@@ -24,6 +24,8 @@ import { toAbsoluteSpecifier } from "../../../engines/user-module.ts";
 import type { StartedNode } from "../../../reports/model/commands/cluster.ts";
 import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyOptions } from "../../faults/tcp-proxy.ts";
+import { sleep, type Timer } from "../../measure/time/timer.ts";
+import { isRunning } from "../../system/data-dir.ts";
 import { createChildEnvironment } from "../../system/process/child-environment.ts";
 import type { MemoryGroups } from "../../system/process/memory-group.ts";
 import { killOnExit } from "../../system/process/reaper.ts";
@@ -366,24 +368,13 @@ export function findNodePid(dir: string, id: string): number | undefined {
   const file = path.join(dir, id, "pid");
   if (!fs.existsSync(file)) return undefined;
   const pid = Number(fs.readFileSync(file, "utf8"));
-  if (!(pid > 0) || !processExists(pid)) return undefined;
+  if (!(pid > 0) || !isRunning(pid)) return undefined;
   const command = readCommandLine(pid);
   // The node may have been started with another path to the folder.
   const settings = [getSettingsPath(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
   return settings.some((each) => containsArgs(command, `--config ${each} --json`))
     ? pid
     : undefined;
-}
-
-/** Whether a process with this id exists. */
-export function processExists(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    // The process exists but belongs to another user.
-    return (error as NodeJS.ErrnoException).code === "EPERM";
-  }
 }
 
 /** Returns the command line of a process, or "" if it has exited. */
@@ -441,7 +432,7 @@ const KILL_TIMEOUT_MS = 10_000;
  */
 export async function stopAll(
   dir: string,
-  sleep: (ms: number) => Promise<void>,
+  timer: Pick<Timer, "after">,
   signal: "SIGTERM" | "SIGKILL" = "SIGTERM",
   ids: readonly string[] = readNodeList(dir).map(({ id }) => id),
 ): Promise<void> {
@@ -464,7 +455,7 @@ export async function stopAll(
         "was killed but has not exited: check whether its disk is responding, and try again";
       for (const id of running) failures.set(id, `${id} (process ${findNodePid(dir, id)}) ${why}`);
     }
-    await sleep(STOP_POLL_INTERVAL_MS);
+    await sleep(timer, STOP_POLL_INTERVAL_MS * 1e6);
   }
   if (failures.size > 0) {
     throw new ClusterError("CLUSTER_SETTINGS", [...failures.values()].join("; "));

@@ -8,6 +8,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { findOpenDescriptor, resolveTarget } from "../../../engines/storage/save-file.ts";
+import { listEntries } from "../files.ts";
 import { UsageError } from "../usage.ts";
 import type { FileKind } from "./file-kinds.ts";
 
@@ -171,11 +172,7 @@ function stat(file: string): fs.BigIntStats | undefined {
 }
 
 function readNames(dir: string): string[] {
-  try {
-    return fs.readdirSync(dir);
-  } catch {
-    return [];
-  }
+  return listEntries(dir).map(({ name }) => name);
 }
 
 function readStart(file: string): string {

@@ -3,7 +3,8 @@
 
 import os from "node:os";
 import path from "node:path";
-import { CGROUP_ROOT, GROUP_NAME, readControlFile, readOwnGroup } from "./memory-group.ts";
+import { readTextOrEmpty } from "../files.ts";
+import { CGROUP_ROOT, GROUP_NAME, readOwnGroup } from "./memory-group.ts";
 
 interface JobMemory {
   readonly machineBytes: number;
@@ -17,12 +18,12 @@ export function readJobMemory(): JobMemory {
   // The files are described in Linux's Documentation/admin-guide/cgroup-v2.rst and
   // cgroup-v1/memory.rst. Above `memory.high`, the kernel evicts pages and throttles the job.
   const v2Limits = listGroupDirs("").flatMap((dir) => {
-    return ["memory.max", "memory.high"].map((name) => readControlFile(path.join(dir, name)));
+    return ["memory.max", "memory.high"].map((name) => readTextOrEmpty(path.join(dir, name)));
   });
   const v1Limits = listGroupDirs("memory").flatMap((dir) => [
-    readControlFile(path.join(dir, "memory.limit_in_bytes")),
+    readTextOrEmpty(path.join(dir, "memory.limit_in_bytes")),
     // This value includes the ancestors that a container cannot see.
-    /^hierarchical_memory_limit (\d+)/m.exec(readControlFile(path.join(dir, "memory.stat")))?.[1],
+    /^hierarchical_memory_limit (\d+)/m.exec(readTextOrEmpty(path.join(dir, "memory.stat")))?.[1],
   ]);
   // Neither "max" nor a missing file is a positive number.
   const limits = [...v2Limits, ...v1Limits].map(Number).filter((bytes) => bytes > 0);

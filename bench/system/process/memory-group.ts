@@ -9,6 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { isRunning } from "../data-dir.ts";
+import { readTextOrEmpty } from "../files.ts";
 import { UsageError } from "../usage.ts";
 import { removeOnExit } from "./reaper.ts";
 import { tryRemove } from "./resources.ts";
@@ -19,7 +20,6 @@ export const CGROUP_ROOT = "/sys/fs/cgroup";
 interface CgroupLayout {
   readonly parent: string;
   readonly limit: string;
-  readonly peak: string;
   /** The file that contains the line `oom_kill N`. */
   readonly events: string;
   /** The files that disable swapping for the cgroup, with the values to write to them. */
@@ -40,13 +40,12 @@ function findV2Layout(): CgroupLayout | undefined {
   const ownPath = readOwnGroup("")?.replace(new RegExp(`/${RUNNER_GROUP}$`), "/");
   if (ownPath === undefined) return undefined;
   const parent = [path.join(CGROUP_ROOT, ownPath), path.join(CGROUP_ROOT, "unified", ownPath)].find(
-    (dir) => readControlFile(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
+    (dir) => readTextOrEmpty(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
   );
   if (parent === undefined || !isWritable(parent)) return undefined;
   return {
     parent,
     limit: "memory.max",
-    peak: "memory.peak",
     events: "memory.events",
     noSwap: () => ({ "memory.swap.max": "0" }),
   };
@@ -62,7 +61,6 @@ function findV1Layout(): CgroupLayout | undefined {
   return {
     parent,
     limit: "memory.limit_in_bytes",
-    peak: "memory.max_usage_in_bytes",
     events: "memory.oom_control",
     noSwap: (bytes) => ({ "memory.swappiness": "0", "memory.memsw.limit_in_bytes": `${bytes}` }),
   };
@@ -73,7 +71,7 @@ function findV1Layout(): CgroupLayout | undefined {
  * is "".
  */
 export function readOwnGroup(controller: string): string | undefined {
-  for (const line of readControlFile("/proc/self/cgroup").split("\n")) {
+  for (const line of readTextOrEmpty("/proc/self/cgroup").split("\n")) {
     const [, controllers, group] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (controllers === undefined || group === undefined) continue;
     if (controllers === controller || controllers.split(",").includes(controller || "-")) {
@@ -87,7 +85,7 @@ export function readOwnGroup(controller: string): string | undefined {
 function findUsableLayout(): CgroupLayout | undefined {
   const found = findV2Layout();
   if (found === undefined) return findV1Layout();
-  const enabled = readControlFile(path.join(found.parent, "cgroup.subtree_control"));
+  const enabled = readTextOrEmpty(path.join(found.parent, "cgroup.subtree_control"));
   return enabled.split(/\s/).includes("memory") ? found : undefined;
 }
 
@@ -164,15 +162,10 @@ export class MemoryGroup {
    * limit.
    */
   describeOomKill(processName = "it"): string | undefined {
-    const events = readControlFile(path.join(this.#dir, this.#layout.events));
+    const events = readTextOrEmpty(path.join(this.#dir, this.#layout.events));
     if (!/^oom_kill [1-9]/m.test(events)) return undefined;
     const limit = `${Math.floor(this.#limitBytes / 2 ** 20)} MiB`;
     return `${processName} exceeded its memory limit of ${limit}; raise the limit`;
-  }
-
-  /** Returns the peak memory usage so far in bytes, including the page cache. */
-  readPeakBytes(): number {
-    return Number(readControlFile(path.join(this.#dir, this.#layout.peak)));
   }
 
   /**
@@ -276,14 +269,5 @@ export function isWritable(dir: string): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-/** Returns "" for a file that cannot be read. */
-export function readControlFile(file: string): string {
-  try {
-    return fs.readFileSync(file, "utf8");
-  } catch {
-    return "";
   }
 }

@@ -3,6 +3,7 @@
 
 import { isLinux64, loadCLibrary } from "../../../engines/storage/c-library.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { tryRead } from "../files.ts";
 
 const SYMBOLS = {
   prctl: { return: "int32", arguments: ["int32", "uint64", "uint64", "uint64", "uint64"] },
@@ -62,20 +63,15 @@ export function signalAll(pids: readonly number[], signal: NodeJS.Signals): void
 
 /** Each thread has its own children (proc_tid_children(5)). */
 function listChildren(pid: number): number[] {
-  try {
-    return nodeFileSystem.listSync(`/proc/${pid}/task`).flatMap((thread) => {
-      return readProcFile(`${pid}/task/${thread}/children`).match(/\d+/g)?.map(Number) ?? [];
-    });
-  } catch {
-    return [];
-  }
+  const threads = tryRead(() => nodeFileSystem.listSync(`/proc/${pid}/task`)) ?? [];
+  return threads.flatMap((thread) => {
+    return readProcFile(`${pid}/task/${thread}/children`).match(/\d+/g)?.map(Number) ?? [];
+  });
 }
 
 /** Returns the text of a file in /proc; empty if the system has no such file. */
 export function readProcFile(name: string): string {
-  try {
-    return new TextDecoder().decode(nodeFileSystem.readFileSync(`/proc/${name}`));
-  } catch {
-    return "";
-  }
+  return (
+    tryRead(() => new TextDecoder().decode(nodeFileSystem.readFileSync(`/proc/${name}`))) ?? ""
+  );
 }

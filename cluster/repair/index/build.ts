@@ -18,9 +18,8 @@ import type { Engine } from "../../../engines/engine.ts";
 import { positionOf } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
-import { copyView } from "../../wire/bytes.ts";
+import { copyView, toMapKey } from "../../wire/bytes.ts";
 import { STEP_BYTES, STEP_KEYS, waitForTurn } from "../pacing.ts";
-import { toLatin1 } from "./key-index.ts";
 
 /** A scan is cheaper than a lookup of each key. */
 const SLICE_KEYS = 2 * STEP_KEYS;
@@ -61,7 +60,7 @@ export class IndexBuild {
   covers(key: Uint8Array): boolean {
     if (this.#isDone) return true;
     if (this.#frontier !== undefined && Buffer.compare(key, this.#frontier) <= 0) return true;
-    this.#touched.set(toLatin1(key), copyView(key));
+    this.#touched.set(toMapKey(key), copyView(key));
     return false;
   }
 

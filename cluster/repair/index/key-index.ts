@@ -32,7 +32,14 @@ import { positionOf, RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { shortenKey } from "../../short-key.ts";
 import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
-import { copyView, getUint32, getUint48, putUint32, putUint48 } from "../../wire/bytes.ts";
+import {
+  copyView,
+  getUint32,
+  getUint48,
+  putUint32,
+  putUint48,
+  toMapKey,
+} from "../../wire/bytes.ts";
 import { pause, waitForTurn } from "../pacing.ts";
 
 const POSITION_BYTES = 4;
@@ -101,8 +108,8 @@ export class KeyHashIndex {
           ? this.#write(indexKey, hash)
           : this.#holdPut(this.#lastVisit, copyView(indexKey), hash);
       if (done === undefined) {
-        if (this.#pendingPuts.size > 0) this.#pendingPuts.delete(toLatin1(indexKey));
-      } else this.#trackPut(toLatin1(indexKey), hash, done);
+        if (this.#pendingPuts.size > 0) this.#pendingPuts.delete(toMapKey(indexKey));
+      } else this.#trackPut(toMapKey(indexKey), hash, done);
     } catch (error) {
       this.#reportFailure(error);
     }
@@ -133,7 +140,7 @@ export class KeyHashIndex {
   get(position: number, key: Uint8Array): MaybePromise<number> {
     const indexKey = this.#buildIndexKey(position, key);
     if (this.#pendingPuts.size > 0) {
-      const pending = this.#pendingPuts.get(toLatin1(indexKey));
+      const pending = this.#pendingPuts.get(toMapKey(indexKey));
       if (pending !== undefined) return pending.hash;
     }
     const found = this.#engine.get(this.#fitIndexKey(indexKey));
@@ -348,10 +355,6 @@ function decodeHash(value: Uint8Array | undefined): number {
   return value === undefined ? NO_HASH : getUint48(value, 0);
 }
 
-export function toLatin1(indexKey: Uint8Array): string {
-  return Buffer.from(indexKey.buffer, indexKey.byteOffset, indexKey.length).toString("latin1");
-}
-
 // A partition is a range of positions whose keys have the same replicas: a vnode, or a part of one.
 //
 // Its positions are addressed by offsets from 0 to `size` - 1, even if the range wraps around the
@@ -483,11 +486,11 @@ export class DirtyKeys {
   }
 
   has(key: Uint8Array): boolean {
-    return this.#keys.size > 0 && this.#keys.has(toLatin1(key));
+    return this.#keys.size > 0 && this.#keys.has(toMapKey(key));
   }
 
   add(key: Uint8Array): void {
-    this.#keys.set(toLatin1(key), ++this.#writes);
+    this.#keys.set(toMapKey(key), ++this.#writes);
     if (this.#isWorking || this.#isStopped) return;
     this.#isWorking = true;
     this.#parts.watch(
@@ -503,7 +506,7 @@ export class DirtyKeys {
    */
   recordWriteIfDirty(key: Uint8Array): boolean {
     if (this.#keys.size === 0) return false;
-    const keyString = toLatin1(key);
+    const keyString = toMapKey(key);
     if (!this.#keys.has(keyString)) return false;
     this.#keys.set(keyString, ++this.#writes);
     return true;

@@ -18,6 +18,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import { positionOf } from "../../ring/position.ts";
 import type { NodeProbes } from "../../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
+import { toMapKey } from "../../wire/bytes.ts";
 import { type ClosedIndex, decodeTrees, type IndexFolder } from "./folder.ts";
 import type { HashTree } from "./hash-trees.ts";
 import {
@@ -27,7 +28,7 @@ import {
   JournalKind,
   type Write,
 } from "./journal.ts";
-import { type KeyHashIndex, toLatin1 } from "./key-index.ts";
+import type { KeyHashIndex } from "./key-index.ts";
 
 /** An engine that reads on other threads gets this many keys at a time. */
 const READ_BATCH_KEYS = 256;
@@ -140,10 +141,10 @@ function collectNotes({ records }: JournalContent): Notes {
   let fingerprint: string | undefined;
   for (const { kind, payload } of records.slice(1)) {
     if (kind === JournalKind.tree) trees.push(...decodeTrees(payload)!);
-    if (kind === JournalKind.files) fingerprint = toLatin1(payload);
+    if (kind === JournalKind.files) fingerprint = toMapKey(payload);
     if (kind === JournalKind.tree || kind === JournalKind.files) continue;
     const { key, before, after } = decodeChange(payload);
-    const text = toLatin1(key);
+    const text = toMapKey(key);
     const noted = keys.get(text) ?? {
       key,
       position: positionOf(key),

@@ -10,6 +10,7 @@
 
 import type { Durability } from "../../../engines/engine.ts";
 import type { Contact } from "../../replication/consistency.ts";
+import { computeMajority } from "../../replication/quorum-count.ts";
 import type { NodeClock, NodeId } from "../../runtime.ts";
 import type { CompletenessState } from "../repair-messages.ts";
 import type { StoreFolder } from "../store-folder.ts";
@@ -234,8 +235,4 @@ function coversAllWrites(others: readonly Contact[], pulled: PulledStates): bool
   const completeCount = others.filter(({ node }) => pulled.get(node) === "whole").length;
   const n = others.length + 1;
   return completeCount >= Math.min(others.length, n - computeMajority(n) + 1);
-}
-
-function computeMajority(n: number): number {
-  return Math.floor(n / 2) + 1;
 }

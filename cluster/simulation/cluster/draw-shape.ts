@@ -166,7 +166,7 @@ function drawAntiEntropy(
   return { antiEntropy: { intervalMs, confirmMs }, maintenanceBytesPerSecond };
 }
 
-function pick<T>(random: RandomStream, items: readonly T[]): T {
+export function pick<T>(random: RandomStream, items: readonly T[]): T {
   return items[random.nextBelow(items.length)]!;
 }
 

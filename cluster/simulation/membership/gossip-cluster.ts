@@ -14,6 +14,7 @@
 // `measureColdStart` starts all members within a second, each with the address of one seed only.
 
 import assert from "node:assert";
+import { mean } from "../../../engines/sum.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
 import { hashName } from "../../membership/incarnation-file.ts";
 import { encodeDatagram, encodePart } from "../../membership/member-messages.ts";
@@ -218,10 +219,6 @@ export async function measureColdStart(
   };
 }
 
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
 interface GossipClusterOptions {
   readonly random: RandomStream;
   readonly members: number;
@@ -302,11 +299,6 @@ export class GossipCluster {
   kill(node: NodeId): void {
     this.#joined.delete(node);
     this.world.machines.get(node)!.kill();
-  }
-
-  /** The members that have joined. */
-  get present(): ReadonlySet<NodeId> {
-    return this.#joined;
   }
 
   scheduleAt(atMs: number, run: () => void): void {

@@ -31,6 +31,7 @@ import { checkResponseMetadata } from "../checkers/responses.ts";
 import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
+import { pick } from "../cluster/draw-shape.ts";
 import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import {
   type ClusterPlan,
@@ -214,10 +215,6 @@ function drawCrashes(
     atMs += DOWNTIME_MAX_MS + random.nextBelow(2 * (CRASH_INTERVAL_MS - DOWNTIME_MAX_MS));
   }
   return crashes;
-}
-
-function pick<T>(random: RandomStream, items: readonly T[]): T {
-  return items[random.nextBelow(items.length)]!;
 }
 
 /** Checks rule C1 (see the top of this file). */

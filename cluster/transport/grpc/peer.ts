@@ -25,7 +25,6 @@ export class Peer {
   /** No stream is opened before this time. */
   retryAtMs = 0;
   failures = 0;
-  dropped = 0;
   /** Whether the peer is in the network's list of peers to flush. */
   isFlushScheduled = false;
   #waiting: Uint8Array[] = [];
@@ -38,10 +37,8 @@ export class Peer {
   }
 
   push(datagram: Uint8Array): void {
-    if (datagram.length > DATAGRAM_BYTES_MAX || (this.isCongested && !this.#tryReserve(datagram))) {
-      this.dropped++;
+    if (datagram.length > DATAGRAM_BYTES_MAX || (this.isCongested && !this.#tryReserve(datagram)))
       return;
-    }
     if (!this.isCongested) this.#reservedBytes = 0;
     this.link?.outbox?.addUnsent(datagram.length);
     this.#waiting.push(datagram);
@@ -70,7 +67,6 @@ export class Peer {
 
   /** Drops all queued datagrams. Called when the peer is unreachable. */
   drop(): void {
-    this.dropped += this.#waiting.length;
     this.#waiting = [];
     this.#waitingBytes = 0;
   }

@@ -45,10 +45,6 @@ export class BlockBuilder {
     this.#hasFullKeys = hasFullKeys;
   }
 
-  get isEmpty(): boolean {
-    return this.#entryCount === 0;
-  }
-
   get entryCount(): number {
     return this.#entryCount;
   }

@@ -1,6 +1,11 @@
 // Renders the statistics that each engine reports about itself, as one collapsed table.
 
 import { type ComparisonSet, computeSpread, type Group } from "../../analysis/groups.ts";
+import {
+  computeCacheHitRate,
+  computeFalsePositiveRate,
+  toFiniteNumber,
+} from "../../analysis/metrics/engine-ratios.ts";
 import { METRICS } from "../../analysis/metrics/metrics.ts";
 import {
   ABSENT,
@@ -9,6 +14,7 @@ import {
   formatDigits,
   formatDuration,
   formatNanoseconds,
+  formatSharePercent,
 } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
@@ -32,10 +38,10 @@ const ENGINE_STATISTICS: readonly EngineStatistic[] = [
   { name: "Syncs", read: createFieldReader("syncs"), format: formatCount },
   { name: "Writes", read: createFieldReader("writes"), format: formatCount },
   { name: "Memory-mapped writes", read: createFieldReader("mappedWrites"), format: formatCount },
-  { name: "Cache hits", read: computeCacheHitPercent, format: formatPercentage },
+  { name: "Cache hits", read: computeCacheHitRate, format: formatSharePercent },
   { name: "Hit latency", read: createFieldReader("hitLatencyNs"), format: formatNanoseconds },
   { name: "Miss latency", read: createFieldReader("missLatencyNs"), format: formatNanoseconds },
-  { name: "Filter false pos.", read: computeFalsePositivePercent, format: formatPercentage },
+  { name: "Filter false pos.", read: computeFalsePositiveRate, format: formatSharePercent },
   { name: "Stalls", read: createFieldReader("stalls"), format: formatCount },
   {
     name: "Stall time",
@@ -101,25 +107,6 @@ function formatStatistic(group: Group, statistic: EngineStatistic): string {
   return found === undefined ? ABSENT : statistic.format(found.median);
 }
 
-function computeCacheHitPercent(stats: Row["stats"]): number | undefined {
-  const hits = toFiniteNumber(stats.cacheHits);
-  const misses = toFiniteNumber(stats.cacheMisses);
-  if (hits === undefined || misses === undefined || hits + misses === 0) return undefined;
-  return (100 * hits) / (hits + misses);
-}
-
-/** Returns the false positives as a percentage of all Bloom filter checks. */
-function computeFalsePositivePercent(stats: Row["stats"]): number | undefined {
-  const checks = toFiniteNumber(stats.filterChecks);
-  const falsePositives = toFiniteNumber(stats.filterFalsePositives);
-  if (checks === undefined || falsePositives === undefined || checks === 0) return undefined;
-  return (100 * falsePositives) / checks;
-}
-
-function formatPercentage(value: number): string {
-  return `${formatDigits(value)} %`;
-}
-
 /** Formats the files and bytes of each non-empty level in the last run: `0: 4 files, 8.00 MiB`. */
 function formatLevels(group: Group): string {
   const { levels } = group.rows[group.rows.length - 1]!.stats;
@@ -149,8 +136,4 @@ function formatBreakdown(group: Group, name: string): string {
   if (named.length === 0) return formatBytes(sum);
   const texts = named.map((part) => `${part.name} ${formatBytes(part.bytes)}`);
   return `${formatBytes(sum)}: ${texts.join(", ")}`;
-}
-
-function toFiniteNumber(value: unknown): number | undefined {
-  return typeof value === "number" && Number.isFinite(value) ? value : undefined;
 }

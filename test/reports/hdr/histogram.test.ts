@@ -51,9 +51,9 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
     }
     expect(raw.valueAtPercentile(99.99)).toBe(1000);
     expect(raw.valueAtPercentile(99.999) / 100_000_000).toBeCloseTo(1, 3);
-    expect(corrected.percentileAtOrBelow(5000)).toBe(50);
-    expect(raw.percentileAtOrBelow(5000)).toBeCloseTo(99.99, 4);
-    expect(corrected.percentileAtOrBelow(100_000_000)).toBe(100);
+    expect((100 * corrected.countBetween(0, 5000)) / corrected.totalCount).toBe(50);
+    expect((100 * raw.countBetween(0, 5000)) / raw.totalCount).toBeCloseTo(99.99, 4);
+    expect((100 * corrected.countBetween(0, 100_000_000)) / corrected.totalCount).toBe(100);
   });
 
   test("returns exactly the same statistics as the Java library", () => {
@@ -294,7 +294,7 @@ describe("operations on histograms", () => {
     expect(empty.summary()).toEqual({ mean: 0, p50: 0, p95: 0, p99: 0, p999: 0, max: 0 });
     expect([empty.min, empty.standardDeviation, empty.totalCount]).toEqual([0, 0, 0]);
     expect(empty.countBetween(0, 1e9)).toBe(0);
-    expect(empty.percentileAtOrBelow(10)).toBe(100);
+    expect((100 * empty.countBetween(0, 10)) / empty.totalCount).toBe(100);
     expect([...empty.recordedCells()]).toEqual([]);
   });
 

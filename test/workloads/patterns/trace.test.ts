@@ -1,6 +1,7 @@
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../workloads/random.ts";
+import type { KeyTable } from "../../../workloads/traces/key-table.ts";
 import { parseTrace } from "../../../workloads/traces/parse-trace.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { fuzz } from "../../support/fuzz.ts";
@@ -297,7 +298,7 @@ test("the key table numbers keys in order of first use, and returns their bytes"
     const key = ["é", "k", "", "𝄞"][random.nextBelow(4)]! + random.nextBelow(20_000);
     const number = numbers.get(key) ?? numbers.size;
     numbers.set(key, number);
-    expect(table.intern(key), `seed ${SEED}, key ${key}`).toBe(number);
+    expect(intern(table, key), `seed ${SEED}, key ${key}`).toBe(number);
   }
   expect(table.count).toBe(numbers.size);
   const target = Buffer.alloc(16);
@@ -308,9 +309,9 @@ test("the key table numbers keys in order of first use, and returns their bytes"
 
 test(`the key table holds ${KEY_COUNT} keys`, () => {
   const { table } = parseTrace(Buffer.from("get,key0,1\n"));
-  for (let i = 0; i < KEY_COUNT; i++) table.intern(`key${i}`);
+  for (let i = 0; i < KEY_COUNT; i++) intern(table, `key${i}`);
   expect(table.count).toBe(KEY_COUNT);
-  expect([0, KEY_COUNT >> 1, KEY_COUNT - 1].map((i) => table.intern(`key${i}`))).toEqual([
+  expect([0, KEY_COUNT >> 1, KEY_COUNT - 1].map((i) => intern(table, `key${i}`))).toEqual([
     ...[0, KEY_COUNT >> 1, KEY_COUNT - 1],
   ]);
 });
@@ -350,3 +351,8 @@ describe("a sampled pass", () => {
     expect(workload.recordCount).toBe(1);
   });
 });
+
+function intern(table: Pick<KeyTable, "internBytes">, key: string): number {
+  const bytes = Buffer.from(key);
+  return table.internBytes(bytes, 0, bytes.length);
+}

@@ -15,6 +15,7 @@ import { atExit } from "../../../system/process/at-exit.ts";
 import { createChildEnvironment } from "../../../system/process/child-environment.ts";
 import { ExitWatch } from "../../../system/process/exit-watch.ts";
 import { MemoryGroups } from "../../../system/process/memory-group.ts";
+import { signalGroup } from "../../../system/process/run-process.ts";
 import { StoreError } from "../../../system/store-error.ts";
 
 /**
@@ -74,7 +75,7 @@ export class ServerProcesses {
     this.#exits = new ExitWatch("server", dir, this.#groups);
     // I1 holds without this hook, but the servers must be killed before their directory is removed.
     this.#cancelExitHook = atExit(() => {
-      for (const child of this.#children.values()) killGroup(child);
+      for (const child of this.#children.values()) signalGroup(child, "SIGKILL");
     });
   }
 
@@ -127,7 +128,7 @@ export class ServerProcesses {
     this.#resumeChildren(name);
     if (child === undefined || hasExited(child)) return;
     const exited = once(child, "exit");
-    killGroup(child);
+    signalGroup(child, "SIGKILL");
     await exited;
   }
 
@@ -211,12 +212,4 @@ export class ServerProcesses {
 
 function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode !== null || signalCode !== null;
-}
-
-function killGroup(child: ChildProcess): void {
-  try {
-    process.kill(-child.pid!, "SIGKILL");
-  } catch {
-    // The process group has already exited.
-  }
 }

@@ -5,10 +5,10 @@ import { createChangeError } from "../../../../cluster/ownership/change-plan.ts"
 import type { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
+import { sleep } from "../../../measure/time/timer.ts";
 import { adviseOnWaits, appendSteps, describeWaits, listNextSteps } from "./advice.ts";
 import { lacksMajority, listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
-import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 200;
 
@@ -67,8 +67,7 @@ export async function sendChange<T>(
  */
 export async function waitForChange(target: AdminTarget, epoch: number): Promise<StatusResponse> {
   const { context } = target;
-  const sleep = createSleepFunction(context);
-  for (let lastReported = ""; ; await sleep(POLL_INTERVAL_MS)) {
+  for (let lastReported = ""; ; await sleep(context.timer, POLL_INTERVAL_MS * 1e6)) {
     const status = await target
       .call((admin) => admin.status())
       .catch((error: ClusterError) => {

@@ -24,7 +24,7 @@ import { createSnapshotCommand } from "./snapshot.ts";
 import { createRingCommand, createStatusCommand } from "./status.ts";
 import { AdminTarget } from "./target.ts";
 import { createUnblockCommands } from "./unblock.ts";
-import { createClusterUpCommand, createSleepFunction } from "./up.ts";
+import { createClusterUpCommand } from "./up.ts";
 import { waitAfterRollback } from "./wait.ts";
 
 const EXAMPLE = `
@@ -94,7 +94,7 @@ function createDownCommand(context: CliContext): Command {
     .action(async ({ dir }: { readonly dir: string }) => {
       readNodeList(dir);
       setStopped(dir, true);
-      await stopAll(dir, createSleepFunction(context));
+      await stopAll(dir, context.timer);
       const foreignNodes = await findRespondingNodes(dir);
       if (foreignNodes.length === 0) {
         context.out(`all nodes in ${dir} are down; their data is kept\n`);

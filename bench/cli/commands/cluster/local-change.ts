@@ -20,7 +20,6 @@ import { isRingMember, sendChange, waitForChange } from "./change-steps.ts";
 import { describeMove } from "./status.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
-import { createSleepFunction } from "./up.ts";
 
 /**
  * Starts a node, and calls `begin` to bring it into the ring. If the node fails to start or is
@@ -82,7 +81,7 @@ export async function finishLocalChange(
     const advice = `see ${target.formatCommand("status")}`;
     throw createChangeError(`the change was abandoned, and ${undone.join(" and ")}; ${advice}`);
   }
-  await stopAll(before.dir!, createSleepFunction(context), "SIGTERM", removed);
+  await stopAll(before.dir!, context.timer, "SIGTERM", removed);
 }
 
 /**

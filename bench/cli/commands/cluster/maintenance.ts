@@ -10,12 +10,12 @@ import type {
   StatusResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
+import { sleep } from "../../../measure/time/timer.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { listNextSteps } from "./advice.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
-import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 250;
 const POLLS_PER_REPORT = 20;
@@ -83,7 +83,6 @@ async function waitForRepair(
   node: string,
   started: StartedRepair,
 ): Promise<StartedRepair> {
-  const sleep = createSleepFunction(context);
   const stop = new AbortController();
   let { peers } = started;
   let checks: Promise<void> | undefined;
@@ -106,7 +105,10 @@ async function waitForRepair(
       } else if (polls % POLLS_PER_REPORT === 0) {
         context.warn(`${node}: ${formatCountWithNoun(dueComparisons, "comparison")} left`);
       }
-      await Promise.race([sleep(POLL_INTERVAL_MS), ...(checks ? [checks] : [])]);
+      await Promise.race([
+        sleep(context.timer, POLL_INTERVAL_MS * 1e6),
+        ...(checks ? [checks] : []),
+      ]);
     }
     if (isChecked) await checks;
   } finally {

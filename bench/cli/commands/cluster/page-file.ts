@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { ignoreIoErrors } from "../../../../engines/errors.ts";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { processExists } from "../../../stores/cluster/process-cluster.ts";
+import { isRunning } from "../../../system/data-dir.ts";
 
 const PAGE_FILE = "page.json";
 
@@ -31,5 +31,5 @@ export function writePageRecord(dir: string, record: PageRecord): void {
 /** Returns undefined unless the page is being served. */
 export function findPageUrl(dir: string): string | undefined {
   const { port, pid } = readPageRecord(dir);
-  return pid !== undefined && processExists(pid) ? `http://127.0.0.1:${port}/` : undefined;
+  return pid !== undefined && isRunning(pid) ? `http://127.0.0.1:${port}/` : undefined;
 }

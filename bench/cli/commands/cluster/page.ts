@@ -9,6 +9,7 @@ import { findClusterAccess } from "../../../live/cluster/key.ts";
 import { NodeProbe } from "../../../live/cluster/node-probe.ts";
 import { createPageRoutes } from "../../../live/cluster/page.ts";
 import type { ClusterSample, NodeReport } from "../../../live/cluster/view.ts";
+import { sleep } from "../../../measure/time/timer.ts";
 import { TOKEN_VARIABLE } from "../../../spec/address-fields.ts";
 import {
   findNodePid,
@@ -18,7 +19,6 @@ import {
 import type { CliContext } from "../../context.ts";
 import { readNewestOwnership } from "./folder.ts";
 import { readPageRecord, writePageRecord } from "./page-file.ts";
-import { sleepOrAbort } from "./watch-nodes.ts";
 
 /** A slower node does not delay the page: its reply appears in the next sample. */
 const REPLY_WAIT_MS = 400;
@@ -111,7 +111,7 @@ class FolderSampler {
     const replied = new AbortController();
     const due = this.#listProbes().filter(isDue);
     void Promise.all(due.map((probe) => probe.refresh())).then(() => replied.abort());
-    await sleepOrAbort(this.#context, REPLY_WAIT_MS, replied.signal);
+    await sleep(this.#context.timer, REPLY_WAIT_MS * 1e6, replied.signal);
   }
 
   /** A member that was started by hand is not in the folder, but the others know its address. */

@@ -325,7 +325,6 @@ async function serve(
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });
-  const sleep = createSleepFunction(context);
   const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
   let page: LoopbackServer | undefined;
   try {
@@ -340,7 +339,7 @@ async function serve(
     await watchNodes(context, dir, ids, interrupt.signal);
   } finally {
     page?.close();
-    await stopAll(dir, sleep);
+    await stopAll(dir, context.timer);
     // A cluster that never served has no data, and its settings could make the next start fail too.
     if (shouldClearFolder) {
       for (const name of fs.readdirSync(dir)) fs.rmSync(path.join(dir, name), { recursive: true });
@@ -416,10 +415,6 @@ function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
 
 function parseNodeRequests(text: string): number {
   return parseRate("--node-requests", text, { min: 1 });
-}
-
-export function createSleepFunction({ timer }: CliContext): (ms: number) => Promise<void> {
-  return (ms) => new Promise<void>((resolve) => void timer.after(ms * 1e6, resolve));
 }
 
 /**

@@ -10,11 +10,11 @@ import { ClusterError } from "../../../../cluster/errors.ts";
 import type { StatusResponse } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { splitAddress } from "../../../../cluster/transport/grpc/network.ts";
 import type { StartedNode } from "../../../../reports/model/commands/cluster.ts";
+import { sleep } from "../../../measure/time/timer.ts";
 import { listRebuilding } from "../../../stores/cluster/node-faults.ts";
 import { appendSteps, listNextSteps } from "./advice.ts";
 import { listDegradations, type MemberSurvey, surveyMembers } from "./survey.ts";
 import { type AdminTarget, PROBE_TIMEOUT_MS } from "./target.ts";
-import { createSleepFunction } from "./up.ts";
 
 const POLL_INTERVAL_MS = 500;
 const ROLLBACK_WAIT_MS = 30_000;
@@ -36,9 +36,8 @@ export async function waitUntilServing(
   limitMs: number,
 ): Promise<MemberSurvey> {
   const { context } = target;
-  const sleep = createSleepFunction(context);
   const deadlineNs = context.clock.now() + limitMs * 1e6;
-  for (let lastReported = ""; ; await sleep(POLL_INTERVAL_MS)) {
+  for (let lastReported = ""; ; await sleep(context.timer, POLL_INTERVAL_MS * 1e6)) {
     const { survey, problems, progress } = await runRound(target);
     if (survey !== undefined && problems.length === 0) return survey;
     if (context.clock.now() >= deadlineNs) {
@@ -90,7 +89,6 @@ async function runRound(target: AdminTarget): Promise<Round> {
  */
 export async function waitAfterRollback(target: AdminTarget, node: StartedNode): Promise<void> {
   const { context } = target;
-  const sleep = createSleepFunction(context);
   for (let polls = 0; polls < ROLLBACK_WAIT_MS / POLL_INTERVAL_MS; polls++) {
     // With TLS or tokens the call fails, and only the node's log has the report.
     const { status } = await askNode(target, node.address).catch(() => ({ status: undefined }));
@@ -100,7 +98,7 @@ export async function waitAfterRollback(target: AdminTarget, node: StartedNode):
       context.warn(`the folder of ${node.id} has gone back in time: ${action}`);
     }
     if (listRebuilding(status).length === 0 || status.members.some(({ isUp }) => !isUp)) return;
-    await sleep(POLL_INTERVAL_MS);
+    await sleep(context.timer, POLL_INTERVAL_MS * 1e6);
   }
   context.warn(
     `${node.id} is still rebuilding: wait with ${target.formatCommand("status --wait")}`,

@@ -1,12 +1,9 @@
 // Watches the node processes of `cluster up`.
 
+import { sleep } from "../../../measure/time/timer.ts";
 import { isNodeResponding } from "../../../stores/cluster/cluster-ready.ts";
-import {
-  findNodePid,
-  isStopped,
-  processExists,
-  readNodeList,
-} from "../../../stores/cluster/process-cluster.ts";
+import { findNodePid, isStopped, readNodeList } from "../../../stores/cluster/process-cluster.ts";
+import { isRunning } from "../../../system/data-dir.ts";
 import type { CliContext } from "../../context.ts";
 import { adviseOnLocalNode, listFolderMembers } from "./folder.ts";
 
@@ -25,11 +22,11 @@ export async function watchNodes(
   /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
   const pids = new Map<string, number>();
   while (!signal.aborted) {
-    await sleepOrAbort(context, WATCH_INTERVAL_MS, signal);
+    await sleep(context.timer, WATCH_INTERVAL_MS * 1e6, signal);
     if (signal.aborted || isStopped(dir)) return;
     for (const { id, address } of readNodeList(dir)) {
       const known = pids.get(id);
-      if (known !== undefined && processExists(known)) continue;
+      if (known !== undefined && isRunning(known)) continue;
       const pid = findNodePid(dir, id);
       const isDown = pid === undefined;
       // A process exists before it has opened its store, and its start may still fail.
@@ -49,19 +46,6 @@ export async function watchNodes(
   }
 }
 
-/** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */
-export function sleepOrAbort(
-  { timer }: CliContext,
-  ms: number,
-  signal: AbortSignal,
-): Promise<void> {
-  return new Promise((resolve) => {
-    const end = (): void => {
-      cancel();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    const cancel = timer.after(ms * 1e6, end);
-    signal.addEventListener("abort", end);
-  });
+export function sleepOrAbort({ timer }: CliContext, ms: number, signal: AbortSignal) {
+  return sleep(timer, ms * 1e6, signal);
 }

@@ -7,6 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { EngineError } from "../../../../engines/errors.ts";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
+import { isFile } from "../../../system/files.ts";
 import { getPackageDir } from "../../../system/package-info.ts";
 import { UsageError } from "../../../system/usage.ts";
 
@@ -25,24 +26,21 @@ const FROM_ADVICE =
  * @throws EngineError ENGINE_IO when the running ringbench cannot be packed
  */
 export function packRingbench(from: string | undefined): Tarball {
-  const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-"));
-  try {
-    const source = from === undefined ? copyOwnPackage(tempDir) : resolvePackageSource(from);
-    const problem = tryRunProgram("npm", ["pack", "--loglevel=error", source], tempDir);
-    if (problem !== undefined) {
-      if (from === undefined) throw createPackError(problem);
-      throw new UsageError(`npm cannot read --from ${from} (${problem}): ${FROM_ADVICE}`);
-    }
-    // npm names the file after the package in it.
-    const file = fs.readdirSync(tempDir).find((name) => name.endsWith(".tgz")) ?? "";
-    const version = /^ringbench-(\d+\.\d+\.\d+.*)\.tgz$/.exec(file)?.[1];
-    if (version === undefined) {
-      throw new UsageError(`--from ${from} is not the ringbench package (${file}): ${FROM_ADVICE}`);
-    }
-    return { version, bytes: fs.readFileSync(path.join(tempDir, file)) };
-  } finally {
-    fs.rmSync(tempDir, { recursive: true, force: true });
+  using temporary = fs.mkdtempDisposableSync(path.join(os.tmpdir(), "ringbench-new-"));
+  const tempDir = temporary.path;
+  const source = from === undefined ? copyOwnPackage(tempDir) : resolvePackageSource(from);
+  const problem = tryRunProgram("npm", ["pack", "--loglevel=error", source], tempDir);
+  if (problem !== undefined) {
+    if (from === undefined) throw createPackError(problem);
+    throw new UsageError(`npm cannot read --from ${from} (${problem}): ${FROM_ADVICE}`);
   }
+  // npm names the file after the package in it.
+  const file = fs.readdirSync(tempDir).find((name) => name.endsWith(".tgz")) ?? "";
+  const version = /^ringbench-(\d+\.\d+\.\d+.*)\.tgz$/.exec(file)?.[1];
+  if (version === undefined) {
+    throw new UsageError(`--from ${from} is not the ringbench package (${file}): ${FROM_ADVICE}`);
+  }
+  return { version, bytes: fs.readFileSync(path.join(tempDir, file)) };
 }
 
 /**
@@ -50,8 +48,7 @@ export function packRingbench(from: string | undefined): Tarball {
  */
 function resolvePackageSource(from: string): string {
   if (URL_PATTERN.test(from)) return from;
-  const isFile = fs.statSync(from, { throwIfNoEntry: false })?.isFile() === true;
-  if (isFile) return path.resolve(from);
+  if (isFile(from)) return path.resolve(from);
   throw new UsageError(`--from ${from} is neither a file nor a URL: ${FROM_ADVICE}`);
 }
 

@@ -68,7 +68,13 @@ describe("with /proc", defineIdentificationTests);
 
 describe("stopAll names a node that it cannot stop, and stops the other nodes", () => {
   const getConfigPath = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
-  const noWait = async (): Promise<void> => {};
+  /** Ends each delay as soon as `ready` has settled. */
+  const createTimer = (ready: Promise<unknown>) => ({
+    after(_: number, callback: () => void) {
+      void ready.then(callback);
+      return () => {};
+    },
+  });
   let other: ChildProcess;
 
   beforeEach(async () => {
@@ -96,7 +102,7 @@ describe("stopAll names a node that it cannot stop, and stops the other nodes", 
     });
     const exited = new Promise((resolve) => child.once("exit", resolve));
     const message = `n1 (process ${other.pid}) belongs to another user: stop it as that user`;
-    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
+    await expect(stopAll(dir, createTimer(exited))).rejects.toThrow(message);
     expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
 
@@ -104,7 +110,7 @@ describe("stopAll names a node that it cannot stop, and stops the other nodes", 
     onSignal(() => true);
     const exited = new Promise((resolve) => child.once("exit", resolve));
     const message = `n1 (process ${other.pid}) was killed but has not exited`;
-    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
+    await expect(stopAll(dir, createTimer(exited))).rejects.toThrow(message);
     expect(findNodePid(dir, "n2")).toBeUndefined();
   });
 });

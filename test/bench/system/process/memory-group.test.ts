@@ -31,7 +31,6 @@ test.runIf(canLimitMemory())(
     expect(group.describeOomKill()).toBeUndefined();
     expect(await runAllocation(300, wrapCommand)).toBe("SIGKILL");
     expect(group.describeOomKill("n1")).toContain("n1 exceeded its memory limit of 150 MiB");
-    expect(group.readPeakBytes()).toBeLessThanOrEqual(150 * MIB);
     group.limit(600 * MIB);
     expect(await runAllocation(300, wrapCommand)).toBe(0);
     expect(group.describeOomKill()).toContain("600 MiB");
@@ -47,7 +46,7 @@ test("control groups of killed runs are removed, and those of live runs are kept
     const foreign = ["ringbench-runner", `other-${ended}-0`];
     const killed = [`ringbench-${ended}-0`, `ringbench-${ended}-1-lsm`];
     for (const name of [alive, ...foreign, ...killed]) fs.mkdirSync(path.join(parent, name));
-    const files = { limit: "memory.max", peak: "memory.peak", events: "memory.events" };
+    const files = { limit: "memory.max", events: "memory.events" };
     expect(canLimitMemory({ parent, ...files, noSwap: () => ({}) })).toBe(true);
     expect(fs.readdirSync(parent).sort()).toEqual([alive, ...foreign].sort());
   } finally {

@@ -43,7 +43,7 @@ function buildBlock(builder: BlockBuilder, entries: readonly Entry[]): Uint8Arra
   const { sizeBytes } = builder;
   const block = builder.finish().slice();
   expect(block.length).toBe(sizeBytes);
-  expect(builder.isEmpty).toBe(true);
+  expect(builder.entryCount).toBe(0);
   return block;
 }
 
