@@ -107,6 +107,7 @@ const FEATURES: Readonly<Record<string, Feature>> = {
   "set time": {
     settings: () => ({ workload: { ...WORKLOAD, operations: "1G", time: "50ms" } }),
     getFlags: (command) => {
+      if (command === "quorum") return ["--time", "50ms", "--target", "process"];
       const isTimed = TINY[command]!.includes("--seconds");
       return withReads(command, ...(isTimed ? [] : ["--time", "50ms", "--operations", "1G"]));
     },
@@ -166,7 +167,8 @@ function listArgs(name: string, command: string, dir: string): string[] {
   }
   const flags = getFlags(command);
   const defaults = TINY[command]!.split(/ (?=--)/).map((pair) => pair.split(" "));
-  return [command, ...defaults.filter(([flag]) => !flags.includes(flag!)).flat(), ...flags];
+  const replaced = flags.includes("--time") ? [...flags, "--operations"] : flags;
+  return [command, ...defaults.filter(([flag]) => !replaced.includes(flag!)).flat(), ...flags];
 }
 
 const TRIAL_OPERATIONS = 64;

@@ -19,8 +19,7 @@ import type {
   FileResult,
 } from "../../../reports/model/commands/check-history.ts";
 import type { CliContext } from "../../cli/context.ts";
-import { Interrupt } from "../../cli/terminal/interrupt.ts";
-import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
+import { InterruptibleDisplay } from "../../cli/terminal/interruptible-display.ts";
 import { type Failure, toFailure } from "../../run/failure.ts";
 import { WorkThread } from "../../run/worker/work-thread.ts";
 import { parseCount } from "../../spec/numbers.ts";
@@ -135,10 +134,9 @@ async function checkFiles(
     new URL("./thread.ts", import.meta.url),
     "a history did not fit in memory; shorten it, or lower --max-states",
   );
-  const display = new ProgressDisplay(context);
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  using display = new InterruptibleDisplay(context);
   // A search cannot be interrupted, so its thread is terminated.
-  interrupt.signal.addEventListener("abort", () => void thread.close());
+  display.signal.addEventListener("abort", () => void thread.close());
   for (const [i, file] of files.entries()) {
     // No progress fraction is shown, since the check time varies too much between histories.
     display.showStatus(`[${i + 1}/${files.length}] checking ${file} ...`);
@@ -147,7 +145,7 @@ async function checkFiles(
       results.push(result);
       display.print(() => onResult(result));
     } catch (error) {
-      if (interrupt.signal.aborted) break;
+      if (display.signal.aborted) break;
       const { exit, code, line } = toFailure(error);
       if (exit === Exit.usage) refused.push({ file, message: line });
       else {
@@ -157,9 +155,8 @@ async function checkFiles(
     }
   }
   display.clear();
-  if (failure === undefined && !interrupt.signal.aborted) thread.release();
+  if (failure === undefined && !display.signal.aborted) thread.release();
   else await thread.close();
-  interrupt.close();
   return { results, refused, isPartial: results.length + refused.length < files.length, failure };
 }
 

@@ -8,8 +8,7 @@ import type { ClientProperties } from "../../../workloads/ycsb/core-settings.ts"
 import { guardCommandOutputs } from "../../cli/command-outputs.ts";
 import type { CliContext } from "../../cli/context.ts";
 import { type AddressFlags, readClusterAddresses } from "../../cli/flags/cluster-address.ts";
-import { EXPLAIN, EXPLAIN_INLINING } from "../../cli/flags/explain-flags.ts";
-import { addFields, readSpec, SAVE } from "../../cli/flags/spec-flags.ts";
+import { addFields, addSharedFlags, readSpec } from "../../cli/flags/spec-flags.ts";
 import { explainBinding, explainBindingProperty } from "../../cli/flags/ycsb-names.ts";
 import { restartWithMemoryLimit } from "../../cli/memory-limits.ts";
 import { reportClaims } from "../../cli/terminal/claims-text.ts";
@@ -86,13 +85,10 @@ function createPhaseCommand(
 ): Command {
   const description =
     phase === "load" ? "insert the records of a workload" : "run the operations of a workload";
-  const command = addFields(new Command(phase).description(description), OWN_FIELDS)
-    .option(...SAVE)
-    .option(...EXPLAIN)
-    .option(...EXPLAIN_INLINING)
-    .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--out <dir>", "write the report to this folder")
-    .option("--json", "print the result as one JSON document");
+  const fields = [...OWN_FIELDS, WITH_CODE];
+  const command = addFields(new Command(phase).description(description), fields);
+  // `--dir` is among the fields, because it holds the records between the phases.
+  addSharedFlags(command, { dir: false, keep: false, dryRun: false, verbose: false });
   const { all } = YCSB_FIELDS[phase];
   addFields(command, [...RUN_SETTINGS[phase].all, ...ADDRESS_FIELDS]);
   // Only the cluster settings remain; they come last in the help.

@@ -3,6 +3,7 @@
 
 import type { Command, Option } from "commander";
 import { type FileSpec, toFileValue, toShownName } from "../../spec/fields.ts";
+import { UsageError } from "../../system/usage.ts";
 import { getFullCommandName } from "../command-name.ts";
 
 /** Flags that control where output goes, rather than what is measured. */
@@ -39,6 +40,21 @@ export function listGivenFlags(command: Command): GivenFlags {
     const values = [command.getOptionValue(option.attributeName())].flat().map(String);
     return toCanonicalFlag(option, values);
   });
+}
+
+/**
+ * Throws UsageError for the first given flag that a mode of the command does not use.
+ *
+ * @param describeMode completes the phrase "has no effect with"
+ */
+export function refuseOtherFlags(
+  command: Command,
+  accepted: readonly string[],
+  describeMode: (refused: string) => string,
+): void {
+  const [name] = listGivenFlags(command).find(([given]) => !accepted.includes(given)) ?? [];
+  if (name === undefined) return;
+  throw new UsageError(`--${name} has no effect with ${describeMode(name)}`);
 }
 
 /** Gives a flag the name that the help shows. */

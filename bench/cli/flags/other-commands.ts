@@ -9,6 +9,7 @@ import {
 
 const IN_EXPERIMENT = "use an experiment file (docs/reference/experiments.md)";
 const ENGINES = "use `ringbench engines`";
+const FIXED_COMPARISON = "its comparison is fixed; for your own, use `ringbench choose`";
 const FIXED_PLAN = "interrupt it instead; the same command with the same --out resumes it";
 
 /** The advice by command, and then by flags, separated by spaces. */
@@ -19,8 +20,10 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--records": "use --data, the total size of the records",
     "--benchmarks --suite": `use --workload for one workload; for a sequence, ${ENGINES}`,
     "--speed": `its short trials cannot keep the times of a trace; use --rate, or ${ENGINES}`,
-    "--rival --db-bench": `another program cannot continue its stores; ${ENGINES}`,
-    "--nodes": `it kills each store after a trial; to compare clusters, ${ENGINES}`,
+    "--rival --db-bench --nodes": `each of its trials reopens the store of the last; ${ENGINES}`,
+    "--ttl":
+      "no engine expires keys; model expiry as deletes of the oldest records, such as " +
+      "--inserts 10% --deletes 10%",
     "--shard": `each round depends on the last; for shards, ${IN_EXPERIMENT}`,
   },
   engines: {
@@ -31,7 +34,7 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "use `ringbench choose`, or --workload mix with its properties (docs/reference/workloads.md)",
   },
   quorum: {
-    "--speed --time": `its runs end after --operations; for other loads, ${IN_EXPERIMENT}`,
+    "--speed": `use --rate; for the times of a trace, ${IN_EXPERIMENT}`,
     "--store": `use --target cassandra://HOST:PORT; for other databases, ${IN_EXPERIMENT}`,
     "--shard": IN_EXPERIMENT,
     "--rival": `another program has no replicas; ${ENGINES}`,
@@ -47,10 +50,12 @@ const ADVICE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "--key-shape": "YCSB has its own keys; use `ringbench choose`",
   },
   start: {
-    "--workload --trace --rate --store --deadline":
-      "its comparison is fixed; for your own, use `ringbench choose`",
-    "--batch --multi-get --misses --key-shape --scan-mode":
-      "its comparison is fixed; for your own, use `ringbench choose`",
+    "--workload --trace --rate --store --deadline": FIXED_COMPARISON,
+    "--batch --multi-get --misses --key-shape --scan-mode": FIXED_COMPARISON,
+    "--keep":
+      "its workloads insert records, so a kept store would have to be reloaded; for those " +
+      "without inserts, use `ringbench engines --suite ycsb --benchmarks " +
+      "workloada,workloadb,workloadc,workloadf --keep DIR`",
     "--benchmarks --speed --rival --nodes": `its comparison is fixed; for your own, ${ENGINES}`,
   },
 };

@@ -55,6 +55,10 @@ export class Interrupt {
     for (const signal of SIGNALS) this.#source.off(signal, this.#onSignal);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #interrupt(): void {
     const nowNs = this.#options.clock.now();
     if (!this.#controller.signal.aborted) {

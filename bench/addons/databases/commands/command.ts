@@ -101,30 +101,26 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
   const durability = parseChoice("durability", flags.durability, DURABILITIES);
   const shape = { ...parseTopology(name, flags), durability, downloads: flags.download === true };
   const warn = (): void => context.warn("stopping the servers");
-  const interrupt = new Interrupt({ warn, clock: context.clock });
+  using interrupt = new Interrupt({ warn, clock: context.clock });
+  const servers = await LOCAL_KINDS[name].start(flags.dir, shape, context);
+  const controller = new ServerFaultController(context, flags.dir, servers);
+  const stopListening = await listenForCommands(context, flags.dir, controller);
   try {
-    const servers = await LOCAL_KINDS[name].start(flags.dir, shape, context);
-    const controller = new ServerFaultController(context, flags.dir, servers);
-    const stopListening = await listenForCommands(context, flags.dir, controller);
-    try {
-      const { address, names } = servers;
-      const document: StartedStore = { address, servers: names };
-      if (flags.json) context.out(`${JSON.stringify(document)}\n`);
-      else
-        context.out(
-          `${names.join(", ")}: all servers are up. Press Ctrl-C to ` +
-            `stop them.\n--store ${address}\n`,
-        );
-      while (!interrupt.signal.aborted) {
-        controller.reportChanges();
-        await sleepOrAbort(context, WATCH_INTERVAL_MS, interrupt.signal);
-      }
-    } finally {
-      stopListening();
-      await servers.close();
+    const { address, names } = servers;
+    const document: StartedStore = { address, servers: names };
+    if (flags.json) context.out(`${JSON.stringify(document)}\n`);
+    else
+      context.out(
+        `${names.join(", ")}: all servers are up. Press Ctrl-C to ` +
+          `stop them.\n--store ${address}\n`,
+      );
+    while (!interrupt.signal.aborted) {
+      controller.reportChanges();
+      await sleepOrAbort(context, WATCH_INTERVAL_MS, interrupt.signal);
     }
   } finally {
-    interrupt.close();
+    stopListening();
+    await servers.close();
   }
 }
 

@@ -23,21 +23,13 @@ import { readInput } from "../../../system/input/input-file.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { readSpec } from "../../flags/spec-flags.ts";
+import { readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import { suggestAfterChoose } from "./next-step.ts";
 import { saveSettings } from "./settings.ts";
 import { formatAnswer, formatAnswerTable } from "./text.ts";
-
-interface OutputFlags {
-  readonly dir?: string;
-  readonly keep?: string;
-  readonly out?: string;
-  readonly json?: true;
-  readonly verbose?: true;
-}
 
 /** Reads the `choose` settings saved in a file. Flags on the command line override them. */
 export function readSavedChooseCommand(file: string, command: Command): SavedCommand {
@@ -50,7 +42,7 @@ export function readSavedChooseCommand(file: string, command: Command): SavedCom
 }
 
 export function runChooseCommand(context: CliContext, command: Command): Promise<Exit> {
-  const { dir, keep, out, json, verbose = false } = command.opts<OutputFlags>();
+  const { dir, keep, out, json, verbose = false } = command.opts<SharedFlags>();
   const given = readSpec(command, CHOOSE_FIELDS.all);
   const spec = withDefaultEngines(given);
   return runMeasuringCommand<ChooseDetails>(context, command, {
@@ -82,7 +74,7 @@ export function runChooseCommand(context: CliContext, command: Command): Promise
       return prepareChoose(spec, options, session);
     },
     suggest: (finished, { answers }) => suggestAfterChoose(finished, answers),
-    print: (outcome) => printOutcome(context, outcome, command.opts<OutputFlags>()),
+    print: (outcome) => printOutcome(context, outcome, command.opts<SharedFlags>()),
   });
 }
 
@@ -102,7 +94,7 @@ function formatDocument(document: object, out = "results"): string {
 function printOutcome(
   context: CliContext,
   outcome: Outcome<ChooseDetails>,
-  flags: OutputFlags,
+  flags: SharedFlags,
 ): Exit {
   const isJson = flags.json === true;
   const { result, details, isInterrupted } = outcome;

@@ -30,9 +30,9 @@ import { checkDataFolder } from "../../../system/folders.ts";
 import { redactDocument } from "../../../system/redaction.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
+import { InterruptibleDisplay } from "../../terminal/interruptible-display.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import type { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { selectCases } from "./select-cases.ts";
 
 const EXAMPLE = `
@@ -81,60 +81,52 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
   checkEngineFile(specifier);
   const dataParent = checkDataFolder(context, "--dir", flags.dir);
   await provideNamedEngines(context, [specifier]);
-  const display = new ProgressDisplay(context);
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
-  const dataDir = new DataDir(dataParent);
-  try {
-    const progress = new CaseProgress(display, flags.json !== true);
-    const startNs = context.clock.now();
-    let isLoaded = false;
-    const report = await superviseConformance({
-      specifier,
-      tempDir: dataDir.path,
-      seed,
-      deadlineMs,
-      signal: interrupt.signal,
-      onLoaded: (engineInfo, cases) => {
-        isLoaded = true;
-        const chosen = selectCases(cases, flags.filter);
-        progress.announce(
-          formatTitle(engineInfo.policy, engineInfo.name, engineInfo.version),
-          chosen.length,
-        );
-        return chosen;
-      },
-      onBegin: (name) => progress.begin(name),
-      onResult: (result) => progress.finish(result),
-    }).catch((error) => {
-      const waitedMs = (context.clock.now() - startNs) / 1e6;
-      throw isLoaded || waitedMs < deadlineMs
-        ? error
-        : createOpenTimeoutError(specifier, deadlineMs, error);
-    });
-    display.clear();
-    const conformance = buildDocument(context.program, specifier, seed, report);
-    // Policies are not benchmarked, because the short benchmark would hardly trigger compactions.
-    const isEngine = conformance.policy === undefined;
-    const withBench = flags.bench && flags.filter === undefined && isEngine;
-    const benchmark =
-      withBench && conformance.conforms && !conformance.partial
-        ? await measureBriefly(context, {
-            specifier,
-            seed,
-            dataParent: dataDir.path,
-            interrupt,
-            display,
-          })
-        : undefined;
-    const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
-    if (flags.json === true) context.out(`${JSON.stringify(redactDocument(document))}\n`);
-    else context.out(formatConformReport(context.program, document, withBench));
-    return reportOutcome(context, document, interrupt.signal.aborted);
-  } finally {
-    display.clear();
-    dataDir.close();
-    interrupt.close();
-  }
+  using display = new InterruptibleDisplay(context);
+  using dataDir = new DataDir(dataParent);
+  const progress = new CaseProgress(display, flags.json !== true);
+  const startNs = context.clock.now();
+  let isLoaded = false;
+  const report = await superviseConformance({
+    specifier,
+    tempDir: dataDir.path,
+    seed,
+    deadlineMs,
+    signal: display.signal,
+    onLoaded: (engineInfo, cases) => {
+      isLoaded = true;
+      const chosen = selectCases(cases, flags.filter);
+      progress.announce(
+        formatTitle(engineInfo.policy, engineInfo.name, engineInfo.version),
+        chosen.length,
+      );
+      return chosen;
+    },
+    onBegin: (name) => progress.begin(name),
+    onResult: (result) => progress.finish(result),
+  }).catch((error) => {
+    const waitedMs = (context.clock.now() - startNs) / 1e6;
+    throw isLoaded || waitedMs < deadlineMs
+      ? error
+      : createOpenTimeoutError(specifier, deadlineMs, error);
+  });
+  display.clear();
+  const conformance = buildDocument(context.program, specifier, seed, report);
+  // Policies are not benchmarked, because the short benchmark would hardly trigger compactions.
+  const isEngine = conformance.policy === undefined;
+  const withBench = flags.bench && flags.filter === undefined && isEngine;
+  const benchmark =
+    withBench && conformance.conforms && !conformance.partial
+      ? await measureBriefly(context, {
+          specifier,
+          seed,
+          dataParent: dataDir.path,
+          display,
+        })
+      : undefined;
+  const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
+  if (flags.json === true) context.out(`${JSON.stringify(redactDocument(document))}\n`);
+  else context.out(formatConformReport(context.program, document, withBench));
+  return reportOutcome(context, document, display.signal.aborted);
 }
 
 /** Creates the error for an engine whose first `open` call, before any case has run, times out. */
@@ -289,8 +281,7 @@ interface BenchmarkOptions {
   readonly specifier: string;
   readonly seed: number;
   readonly dataParent: string;
-  readonly interrupt: Interrupt;
-  readonly display: ProgressDisplay;
+  readonly display: InterruptibleDisplay;
 }
 
 /**
@@ -300,7 +291,7 @@ interface BenchmarkOptions {
  */
 async function measureBriefly(
   context: CliContext,
-  { specifier, seed, dataParent, interrupt, display }: BenchmarkOptions,
+  { specifier, seed, dataParent, display }: BenchmarkOptions,
 ): Promise<ConformBenchmark> {
   const { supports } = await loadEngine(specifier);
   const reads = supports.scan ? ["readrandom", "readseq"] : ["readrandom"];
@@ -318,7 +309,7 @@ async function measureBriefly(
     {
       ...context,
       out: undefined,
-      signal: interrupt.signal,
+      signal: display.signal,
       emit: display.onEvent,
       // This benchmark sets no memory limit, so it needs no permission to create cgroups.
       allowMemoryLimits: async () => {},

@@ -43,36 +43,31 @@ export function createDoctorCommand(context: CliContext, done: (exit: Exit) => v
 
 async function runDoctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
   const parent = checkDataFolder(context, "--dir", flags.dir);
-  const interrupt = new Interrupt(context);
-  const dataDir = new DataDir(parent);
-  try {
-    const { clock, timer } = context;
-    const found = await examineMachine({
-      machine: { clock, timer, files: nodeFileSystem, work: burnCpu },
-      environment: captureEnvironment(dataDir.path),
-      dir: dataDir.path,
-      freeBytes: readFreeBytes(dataDir.path),
-      measureTakenCores,
-      signal: interrupt.signal,
-      onStep: (step) => context.stderr.write(`measuring ${step} ...\n`),
-    });
-    const checks = sortWorstFirst(found);
-    const fitness = evaluateFitness(checks);
-    const partial = interrupt.signal.aborted;
-    const document: DoctorDocument = {
-      schemaVersion: 1,
-      fit: fitness === "fit",
-      partial,
-      checks,
-    };
-    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatDoctorReport(checks));
-    if (!partial) return EXIT_CODES[fitness];
-    context.warn("interrupted: not everything was measured");
-    return Exit.interrupted;
-  } finally {
-    dataDir.close();
-    interrupt.close();
-  }
+  using interrupt = new Interrupt(context);
+  using dataDir = new DataDir(parent);
+  const { clock, timer } = context;
+  const found = await examineMachine({
+    machine: { clock, timer, files: nodeFileSystem, work: burnCpu },
+    environment: captureEnvironment(dataDir.path),
+    dir: dataDir.path,
+    freeBytes: readFreeBytes(dataDir.path),
+    measureTakenCores,
+    signal: interrupt.signal,
+    onStep: (step) => context.stderr.write(`measuring ${step} ...\n`),
+  });
+  const checks = sortWorstFirst(found);
+  const fitness = evaluateFitness(checks);
+  const partial = interrupt.signal.aborted;
+  const document: DoctorDocument = {
+    schemaVersion: 1,
+    fit: fitness === "fit",
+    partial,
+    checks,
+  };
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatDoctorReport(checks));
+  if (!partial) return EXIT_CODES[fitness];
+  context.warn("interrupted: not everything was measured");
+  return Exit.interrupted;
 }
 
 const EXIT_CODES: Readonly<Record<Fitness, Exit>> = {

@@ -79,34 +79,30 @@ async function buildDrivers(
   named: readonly DriverId[],
   isFromSource: boolean,
 ): Promise<Exit> {
-  const interrupt = new Interrupt(context);
+  using interrupt = new Interrupt(context);
   const { signal } = interrupt;
   const ready: DriverStatus[] = [];
   const problems: string[] = [];
-  try {
-    for (const name of named.length > 0 ? named : DRIVER_NAMES) {
-      const report = (line: string) => context.warn(`${name}: ${line}`);
-      try {
-        const isNew = await buildDriver(
-          name,
-          { isFromSource },
-          {
-            signal,
-            timer: context.timer,
-            report,
-          },
-        );
-        const status = await getDriverStatus(name);
-        report(`${isNew ? "built" : "up to date"}: ${status.file}`);
-        ready.push(status);
-      } catch (error) {
-        if (signal.aborted) return Exit.interrupted;
-        if ((error as EngineError).code !== "ENGINE_UNAVAILABLE") throw error;
-        problems.push((error as EngineError).message);
-      }
+  for (const name of named.length > 0 ? named : DRIVER_NAMES) {
+    const report = (line: string) => context.warn(`${name}: ${line}`);
+    try {
+      const isNew = await buildDriver(
+        name,
+        { isFromSource },
+        {
+          signal,
+          timer: context.timer,
+          report,
+        },
+      );
+      const status = await getDriverStatus(name);
+      report(`${isNew ? "built" : "up to date"}: ${status.file}`);
+      ready.push(status);
+    } catch (error) {
+      if (signal.aborted) return Exit.interrupted;
+      if ((error as EngineError).code !== "ENGINE_UNAVAILABLE") throw error;
+      problems.push((error as EngineError).message);
     }
-  } finally {
-    interrupt.close();
   }
   const hostProblem = ready.length > 0 ? buildThreadHost() : undefined;
   if (hostProblem !== undefined) context.warn(`cannot build the client threads: ${hostProblem}`);

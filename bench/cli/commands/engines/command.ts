@@ -55,7 +55,7 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       return printResult(context, outcome, {
         json: flags.json === true,
         histogram: flags.histogram === true,
-        isVerbose: command.opts().verbose === true,
+        isVerbose: flags.verbose === true,
       });
     },
   });

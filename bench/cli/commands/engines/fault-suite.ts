@@ -18,9 +18,8 @@ import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { printSchema } from "../../schema-flag.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
+import { InterruptibleDisplay } from "../../terminal/interruptible-display.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import type { EnginesFlags } from "./flags.ts";
 
 export async function runFaultSuite(
@@ -37,7 +36,7 @@ export async function runFaultSuite(
   await saveCommand(context, command);
   checkReportFolder(out);
   await provideNamedEngines(context, plan.names);
-  const display = new ProgressDisplay(context);
+  using display = new InterruptibleDisplay(context);
   let total = 0;
   let done = 0;
   const onBegin = (rows: number) => {
@@ -54,14 +53,9 @@ export async function runFaultSuite(
     total = Math.max(total, done); // A control that fails gets a row even if it was not selected.
     display.showStep(`[${done}/${total}] ${engine} ${fault}: ${summary}`, done / total);
   };
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
-  const { signal } = interrupt;
-  const measured = await measureFaults(plan, dir, { ...context, signal, onBegin, onRow }).finally(
-    () => {
-      display.clear();
-      interrupt.close();
-    },
-  );
+  const { signal } = display;
+  const measured = await measureFaults(plan, dir, { ...context, signal, onBegin, onRow });
+  display.clear();
   const result = redactDocument(measured);
   context.out(json ? `${JSON.stringify(result)}\n` : formatFaultResult(hideSecrets(measured)));
   if (out !== undefined) context.warn(`report: ${saveFaults(out, result).html}`);

@@ -14,14 +14,14 @@ import {
 import { dbBenchSuite, SUITES } from "../../../methods/engines/suites.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { refuseOtherFlags } from "../../flags/given-flags.ts";
+import { addFields, addSharedFlags, type SharedFlags } from "../../flags/spec-flags.ts";
 
 /** The flags that have an effect with `--suite faults`. */
-const FAULT_FLAGS: ReadonlySet<string> = new Set([
+const FAULT_FLAGS = [
   ...["suite", "engines", "benchmarks", "durability", "setting", "seed", "time", "case"],
   ...["dir", "save", "out", "json", "schema"],
-]);
+];
 
 const GROUP_LINES = [...DRIVER_GROUPS].map(([name, members]) => `  ${name}: ${members.join(", ")}`);
 
@@ -63,15 +63,10 @@ To resume an interrupted comparison, repeat the command with the same --out.`;
 /**
  * The flags that the command reads directly. `prepareEngines` reads all other flags from the spec.
  */
-export interface EnginesFlags {
-  readonly suite: string;
+export interface EnginesFlags extends SharedFlags {
   readonly histogram?: true;
   readonly statsIntervalSeconds?: string;
   readonly watch?: true;
-  readonly dir?: string;
-  readonly keep?: string;
-  readonly out?: string;
-  readonly json?: true;
   readonly schema?: true;
 }
 
@@ -82,26 +77,11 @@ export function defineEnginesFlags(): Command {
   const cluster = ENGINES_FIELDS.all.filter(({ flag }) => {
     return !FIELDS_WITHOUT_CLUSTER.all.some((field) => field.flag === flag);
   });
-  const command = addFields(new Command("engines"), [
-    ...SUITE_FIELDS,
-    ...settings,
-    ...DETAIL_FIELDS,
-  ])
-    .option(
-      "--dir <dir>",
-      "folder for temporary data, removed afterwards (default: --out, or results)",
-    )
-    .option(...KEEP)
-    .option(...DRY_RUN)
-    .option(...SAVE)
-    .option(...VERBOSE)
-    .option(...EXPLAIN)
-    .option(...EXPLAIN_INLINING)
-    .option(WITH_CODE.flag, WITH_CODE.text)
-    .option("--out <dir>", "write the report to this folder")
-    .option("--json", "print the result as one JSON document")
-    .option("--schema", "print the JSON Schema of the output of --suite faults");
-  return addFields(command, cluster).addHelpText("after", EXAMPLE);
+  const fields = [...SUITE_FIELDS, ...settings, ...DETAIL_FIELDS, WITH_CODE, ...cluster];
+  const dir = "folder for temporary data, removed afterwards (default: --out, or results)";
+  return addSharedFlags(addFields(new Command("engines"), fields), { dir })
+    .option("--schema", "print the JSON Schema of the output of --suite faults")
+    .addHelpText("after", EXAMPLE);
 }
 
 /** Throws UsageError for a flag that would have no effect. */
@@ -112,10 +92,5 @@ export function checkFaultFlags(command: Command): void {
       `--suite faults does not support --dry-run, since ${reason}: use --time to limit the run`,
     );
   }
-  const given = command.options.filter((option) => {
-    return command.getOptionValueSource(option.attributeName()) === "cli";
-  });
-  const ignored = given.find((option) => !FAULT_FLAGS.has(option.attributeName()));
-  if (ignored !== undefined)
-    throw new UsageError(`${ignored.long} has no effect with --suite faults`);
+  refuseOtherFlags(command, FAULT_FLAGS, () => "--suite faults");
 }

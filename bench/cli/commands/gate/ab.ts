@@ -28,8 +28,8 @@ import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { collect } from "../../flags/spec-flags.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { InterruptibleDisplay } from "../../terminal/interruptible-display.ts";
+import type { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
@@ -182,13 +182,10 @@ async function compareVersions(
   const printedNotes = [`base is ${baseVersion.version}, ${baseVersion.reason}`, ...sizeNotes];
   for (const note of printedNotes) context.warn(note);
   await provideDrivers(context, benchmark, env);
-  const display = new ProgressDisplay(context, { mayEndEarly: true });
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  using display = new InterruptibleDisplay(context, { mayEndEarly: true });
   const versions = { base: baseVersion.version, head: flags.head };
   using resources = new DisposableStack();
-  resources.defer(() => interrupt.close());
-  resources.defer(() => display.clear());
-  const host = { resources, clock: context.clock, warn: display.warn, signal: interrupt.signal };
+  const host = { resources, clock: context.clock, warn: display.warn, signal: display.signal };
   const setup = { ...flags, ...host, versions, env, maxRuns, evaluation: settings };
   const {
     notes,
@@ -217,7 +214,7 @@ async function compareVersions(
   const isExplained = flags.explain ?? (isSlower && !flags.bisect);
   const explain =
     isExplained && "args" in benchmark
-      ? () => explainEvaluation(found, { versions: profiled, display, signal: interrupt.signal })
+      ? () => explainEvaluation(found, { versions: profiled, display, signal: display.signal })
       : undefined;
   const exit = await report(context, evaluation, flags, { base: baseVersion, explain });
   if (!flags.bisect) return exit;

@@ -22,8 +22,7 @@ import { selectGateMetrics } from "../../../methods/gate/verdict/selection.ts";
 import { findRingbenchEntry, measureRun } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { InterruptibleDisplay } from "../../terminal/interruptible-display.ts";
 import {
   addGateRuleFlags,
   DEFAULT_GATE_ARGS,
@@ -104,22 +103,16 @@ async function collectRuns(
   const count = parseCount("--runs", flags.runs, { min: CALIBRATION_RUNS_MIN, max: 10_000 });
   const { provideMeasuredEngines } = await import("./measured-engines.ts");
   await provideMeasuredEngines(context, command);
-  const display = new ProgressDisplay(context);
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  using display = new InterruptibleDisplay(context);
   const sets: RunSet[] = [];
-  try {
-    while (sets.length < count) {
-      display.showStatus(`${sets.length} of ${count} runs`, sets.length / count);
-      const { signal } = interrupt;
-      const dir = process.cwd();
-      const program = findRingbenchEntry(dir);
-      const set = await measureRun({ dir, program, args: command, env: {}, signal });
-      if (set === undefined) break;
-      sets.push(set);
-    }
-  } finally {
-    display.clear();
-    interrupt.close();
+  while (sets.length < count) {
+    display.showStatus(`${sets.length} of ${count} runs`, sets.length / count);
+    const { signal } = display;
+    const dir = process.cwd();
+    const program = findRingbenchEntry(dir);
+    const set = await measureRun({ dir, program, args: command, env: {}, signal });
+    if (set === undefined) break;
+    sets.push(set);
   }
   return sets.length < CALIBRATION_RUNS_MIN ? undefined : mergeRuns(sets);
 }

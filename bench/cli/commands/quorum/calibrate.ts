@@ -14,22 +14,16 @@ import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { guardOutputs } from "../../../system/output/outputs.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
+import { InterruptibleDisplay } from "../../terminal/interruptible-display.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
 import { printLines } from "../../terminal/print-lines.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import type { QuorumFlags } from "./flags.ts";
 
 const NOISY_ERROR = 0.3;
 
-interface CalibrateFlags {
-  readonly engine: string;
-  readonly out?: string;
-  readonly json?: true;
-}
-
 export async function runCalibration(
   context: CliContext,
-  { engine, out = "results", json }: CalibrateFlags,
+  { engine, out = "results", json }: QuorumFlags,
 ): Promise<Exit> {
   if (engine.includes(","))
     throw new UsageError(`--calibrate fits one engine, got ${engine}; run it once for each`);
@@ -43,32 +37,28 @@ export async function runCalibration(
   const file = path.join(out, entry.name);
   guardOutputs([{ label: "--out", dir: out, entries: [entry] }]);
   const dataParent = checkDataFolder(context, "--out", out);
-  const display = new ProgressDisplay(context);
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
+  using display = new InterruptibleDisplay(context);
   context.warn(`calibrating ${engine} on three local nodes for about a minute; run nothing else`);
-  try {
-    const profile = await calibrateCosts({
-      ...{ engine, dataParent, clock: context.clock, timer: context.timer },
-      signal: interrupt.signal,
-      onProgress: (text, fraction) => display.showStatus(text, fraction),
-    }).finally(() => display.clear());
-    if (profile === undefined) {
-      context.warn("interrupted: no profile was written");
-      return Exit.interrupted;
-    }
-    makeFolders(out);
-    saveFile(file, `${JSON.stringify(profile)}\n`);
-    const args = ["quorum", "--engine", engine, "--costs", file].map(quoteShellArg);
-    if (profile.error.throughput > NOISY_ERROR)
-      context.warn("the error is large; if the machine was busy, calibrate again when it is idle");
-    if (json) context.out(`${JSON.stringify(profile)}\n`);
-    else printLines(context, formatProfile(profile));
-    context.warn(`profile: ${file}`);
-    context.warn(`next, to simulate nodes with it: ${context.program} ${args.join(" ")}`);
-    return Exit.ok;
-  } finally {
-    interrupt.close();
+  const profile = await calibrateCosts({
+    ...{ engine, dataParent, clock: context.clock, timer: context.timer },
+    signal: display.signal,
+    onProgress: (text, fraction) => display.showStatus(text, fraction),
+  });
+  display.clear();
+  if (profile === undefined) {
+    context.warn("interrupted: no profile was written");
+    return Exit.interrupted;
   }
+  makeFolders(out);
+  saveFile(file, `${JSON.stringify(profile)}\n`);
+  const args = ["quorum", "--engine", engine, "--costs", file].map(quoteShellArg);
+  if (profile.error.throughput > NOISY_ERROR)
+    context.warn("the error is large; if the machine was busy, calibrate again when it is idle");
+  if (json) context.out(`${JSON.stringify(profile)}\n`);
+  else printLines(context, formatProfile(profile));
+  context.warn(`profile: ${file}`);
+  context.warn(`next, to simulate nodes with it: ${context.program} ${args.join(" ")}`);
+  return Exit.ok;
 }
 
 function formatProfile(profile: CostProfile): string[] {

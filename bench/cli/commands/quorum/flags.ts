@@ -2,11 +2,9 @@
 
 import { Command } from "commander";
 import { QUORUM_FIELDS } from "../../../methods/quorum/spec.ts";
-import { type Spec, WITH_CODE } from "../../../spec/fields.ts";
 import { type LatencyModel, PUBLISHED_MODELS } from "../../../staleness/latency-model.ts";
-import { UsageError } from "../../../system/usage.ts";
-import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { refuseOtherFlags } from "../../flags/given-flags.ts";
+import { addFields, addSharedFlags, readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
 
 const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
   `  ${name.padEnd(9)}  ${description}`;
@@ -51,14 +49,12 @@ and so on for A, R and S (W is a write, A its acknowledgement, R a read, S its r
 The legs WA and RS are round trips, which are halved.`;
 
 /** The flags that are not fields of the spec. */
-export interface QuorumFlags {
+export interface QuorumFlags extends SharedFlags {
   readonly tls?: string;
-  readonly out?: string;
   readonly engine: string;
   readonly calibrate?: true;
   readonly predict?: true;
   readonly samples?: string;
-  readonly json?: true;
   readonly schema?: true;
 }
 
@@ -73,16 +69,8 @@ export function defineQuorumFlags(): Command {
   const all = QUORUM_FIELDS.all.map((field) => {
     return field.flag in LIST_FLAGS ? { ...field, flag: LIST_FLAGS[field.flag]! } : field;
   });
-  const withCodeIndex = all.indexOf(WITH_CODE);
-  const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex))
-    .option(...SAVE)
-    .option(...VERBOSE)
-    .option(...EXPLAIN)
-    .option(...EXPLAIN_INLINING);
-  addFields(command, [WITH_CODE])
+  return addSharedFlags(addFields(new Command("quorum"), all), { dir: false, keep: false })
     .option("--tls <ca,cert,key>", "PEM files for a running cluster, from `certs client`")
-    .option("--out <dir>", "write the report to this folder")
-    .option(...DRY_RUN)
     .option(
       "--calibrate",
       "fit the CPU costs of --engine on this machine, and save them for --costs",
@@ -92,19 +80,8 @@ export function defineQuorumFlags(): Command {
       "--samples <n>",
       "number of samples for --predict (default: 1,000,000, fewer above 3 replicas)",
     )
-    .option("--json", "print the result as one JSON document")
-    .option("--schema", "print the JSON Schema of the --json output, and exit");
-  return addFields(command, all.slice(withCodeIndex + 1)).addHelpText("after", EXAMPLE);
-}
-
-/**
- * Preserves the order of the flags on the command line, which determines the order in which
- * combinations of values are reported.
- */
-export function readQuorumSpec(command: Command): Spec {
-  const spec = readSpec(command, QUORUM_FIELDS.all);
-  const names = Object.keys(command.opts()).filter((name) => name in spec);
-  return Object.fromEntries(names.map((name) => [name, spec[name]!]));
+    .option("--schema", "print the JSON Schema of the --json output, and exit")
+    .addHelpText("after", EXAMPLE);
 }
 
 /** The flags that replace the benchmark: what they do, and the flags that they accept. */
@@ -119,12 +96,12 @@ const MODES = {
 /** Throws UsageError for a flag that would have no effect in this mode. */
 export function checkModeFlags(command: Command, mode: keyof typeof MODES): void {
   const { purpose, flags } = MODES[mode];
-  const unused = command.options.find((option) => {
-    const isGiven = command.getOptionValueSource(option.attributeName()) === "cli";
-    return isGiven && ![mode, ...flags].includes(option.name());
+  refuseOtherFlags(command, [mode, ...flags], (refused) => {
+    const fix = refused === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
+    return `--${mode}, which ${purpose}${fix}`;
   });
-  if (unused === undefined) return;
-  const fix =
-    unused.name() === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
-  throw new UsageError(`--${unused.name()} has no effect with --${mode}, which ${purpose}${fix}`);
+}
+
+export function readQuorumSpec(command: Command) {
+  return readSpec(command, QUORUM_FIELDS.all);
 }

@@ -1,7 +1,7 @@
 // `ringbench start`, which `npm start` runs: an introductory comparison of engines and quorums.
 
 import path from "node:path";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
@@ -15,11 +15,9 @@ import {
   type StartOptions,
 } from "../../../methods/start/method.ts";
 import { START_FIELDS } from "../../../methods/start/spec.ts";
-import { WITH_CODE } from "../../../spec/fields.ts";
-import { type Exit, parseList, UsageError } from "../../../system/usage.ts";
+import type { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
-import { addFields, DRY_RUN, readSpec, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { addFields, addSharedFlags, readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
@@ -36,29 +34,16 @@ Lists of values, such as --clients 1,16, produce one comparison for each combina
 
 const EXAMPLE_TRAFFIC = ["--reads", "80%"];
 
-const KEEP_UNSUPPORTED =
-  "--keep is not supported by start, whose workloads insert records, so a kept store would " +
-  "have to be reloaded: remove it, or compare workloads without inserts using `engines " +
-  "--suite ycsb --benchmarks workloada,workloadb,workloadc,workloadf --keep DIR`";
-
 export function createStartCommand(context: CliContext, done: (exit: Exit) => void): Command {
-  const fields = START_FIELDS.all.filter((field) => field !== WITH_CODE);
-  return addFields(new Command("start"), fields)
-    .addOption(new Option("--keep <dir>").hideHelp())
-    .option("--out <dir>", "folder for the report (default: results/<time>)")
-    .option(...DRY_RUN)
-    .option(...SAVE)
-    .option(...VERBOSE)
-    .option(...EXPLAIN)
-    .option(...EXPLAIN_INLINING)
-    .option(WITH_CODE.flag, WITH_CODE.text)
+  const out = "folder for the report (default: results/<time>)";
+  const command = addFields(new Command("start"), START_FIELDS.all);
+  return addSharedFlags(command, { dir: false, keep: false, json: false, out })
     .addHelpText("after", EXAMPLE)
-    .action(async (_flags: unknown, command: Command) => done(await start(context, command)));
+    .action(async () => done(await start(context, command)));
 }
 
 function start(context: CliContext, command: Command): Promise<Exit> {
-  const flags = command.opts<{ keep?: string; out?: string; verbose?: true }>();
-  if (flags.keep !== undefined) throw new UsageError(KEEP_UNSUPPORTED);
+  const flags = command.opts<SharedFlags>();
   const out = flags.out ?? path.join("results", formatTimestampName(wallClockMs()));
   const width = getOutputWidth(context);
   const tables: TextLine[] = [];
@@ -73,10 +58,7 @@ function start(context: CliContext, command: Command): Promise<Exit> {
       const onGrid = (result: Result) => terminal.printLines([...formatLevels(result, width), ""]);
       const spec = readSpec(command, START_FIELDS.all);
       const benchmark = await prepareStart(spec, { out, onGrid, onChoices }, session);
-      const engines = benchmark.engines.map(({ engine }) => engine);
-      await save({
-        engines: spec.engines ? parseList("--engines", String(spec.engines)) : engines,
-      });
+      await save({ engines: benchmark.engines.map(({ engine }) => engine) });
       return benchmark;
     },
     print: ({ result, details: { sweep } }) => {
