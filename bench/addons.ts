@@ -18,8 +18,9 @@ import { YCSB_ADDON } from "./addons/ycsb/addon.ts";
 export const ADDONS: readonly Addon[] = [
   CHARTS_ADDON,
   CHECK_HISTORY_ADDON,
-  CLAIMS_ADDON,
+  // Before the claims, so that the target without a store is listed last.
   DATABASES_ADDON,
+  CLAIMS_ADDON,
   EXPLAIN_ADDON,
   GENERATE_ADDON,
   HLOG_ADDON,

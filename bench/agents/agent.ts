@@ -21,8 +21,7 @@ import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
 import { isFailedOperationName } from "../../reports/analysis/metrics/latencies.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { createServedModule } from "../addons/databases/measured-store.ts";
-import { parseStoreAddress } from "../addons/databases/store-kinds.ts";
+import { loadAgentConnector } from "../addon-stores.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import { type Credentials, connectClients } from "../stores/cluster/cluster-clients.ts";
@@ -38,7 +37,6 @@ import {
   type AgentResponse,
   agentLoadSchema,
   type ClusterDestination,
-  type StoreDestination,
 } from "./protocol.ts";
 
 // Failures are reported as errors, so grpc-js need not log them as well.
@@ -128,17 +126,6 @@ function createServerCredentials(identity: Identity | undefined): ServerCredenti
   return ServerCredentials.createSsl(ca!, [{ cert_chain: cert!, private_key: key! }], true);
 }
 
-async function connectToStore({ store, part }: StoreDestination & Pick<AgentLoad, "part">) {
-  const { kind, url } = await parseStoreAddress(store.address);
-  const { isLoaded = false, ...storeOptions } = store;
-  const connectOptions = { ...storeOptions, clients: part.clients.count };
-  const connected = await kind.connect(url, connectOptions);
-  return createServedModule(kind.name, connected, connectOptions, {
-    clients: connected.clients,
-    isLoaded,
-  });
-}
-
 /** Serves one runner until it disconnects. */
 class RunnerSession {
   readonly ended: Promise<void>;
@@ -204,7 +191,7 @@ class RunnerSession {
     await this.#release();
     const { part } = received;
     const module = await ("store" in received
-      ? connectToStore(received)
+      ? (await loadAgentConnector())(received, part.clients.count)
       : this.#connectToCluster(received));
     this.#partRunner = new PartRunner();
     await this.#partRunner.prepare(part);

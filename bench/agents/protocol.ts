@@ -9,7 +9,6 @@
 
 import { z } from "zod";
 import { KEY_SHAPES } from "../../workloads/keys.ts";
-import type { StoreUse } from "../addons/databases/served-store.ts";
 import type { Progress } from "../measure/progress.ts";
 import type { MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import { isWorkloadFile } from "../system/input/workload-file.ts";
@@ -26,11 +25,15 @@ export interface ClusterDestination {
 
 /** An external database that already holds the records. */
 export interface StoreDestination {
-  /**
-   * `space` is the namespace of the benchmark's keys; `read` and `write` are consistency levels.
-   */
-  readonly store: Pick<StoreUse, "space" | "read" | "write" | "scans"> & {
+  readonly store: {
     readonly address: string;
+    /** The namespace of the benchmark's keys. */
+    readonly space: string;
+    /** The consistency levels. */
+    readonly read: string;
+    readonly write: string;
+    /** Whether the workload scans. */
+    readonly scans: boolean;
     /** Whether the runner has loaded the records, which proves that the store accepts writes. */
     readonly isLoaded?: boolean;
   };

@@ -6,6 +6,7 @@ import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
+import { isEmbedded } from "../targets.ts";
 import { type BatchLimits, type CallExcess, type CallLoad, findCallExcess } from "./call-limits.ts";
 import type { PlannedRun, RunAccess, RunWorkload } from "./planned-run.ts";
 
@@ -82,7 +83,7 @@ export function findAccessProblem(
   };
   const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
   // Only an engine gets several keys in one call; other stores get one request per key.
-  const isEngine = target === "engine";
+  const isEngine = isEmbedded(target);
   const isAtomic = isEngine && supports.atomicBatch;
   // By default, fillbatch also runs on engines whose batches are not atomic.
   if (batch > 1 && settings.batch !== undefined && !isAtomic)

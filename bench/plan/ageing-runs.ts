@@ -6,6 +6,7 @@ import {
   countPhaseOperations,
   findAgeingPhase,
 } from "../../workloads/ageing/phases.ts";
+import { isEmbedded } from "../targets.ts";
 import type { RunSettings } from "./combinations.ts";
 import type { PlannedRun } from "./planned-run.ts";
 import type { Incompatibility } from "./settings-validator.ts";
@@ -52,7 +53,7 @@ export function checkAgeing(run: RunSettings): Incompatibility | undefined {
   const hasOwnCount = ![0, workload.records].includes(workload.operations);
   const losesWrites = durability === "memory" && names.includes("age-reopen");
   const problems: readonly (readonly [at: string, text: string | false | undefined])[] = [
-    ["name", (target !== "engine" || run.rival) && "runs only on single engines"],
+    ["name", (!isEmbedded(target) || run.rival) && "runs only on single engines"],
     ["name", other && `has its own keys, so it cannot run in one sequence with ${other}`],
     ["name", String(ordered) !== String(names) && `runs each phase once, as in ${ordered}`],
     ["clients", (clients > 1 || cores > 1) && "has one client; remove the clients and the cores"],

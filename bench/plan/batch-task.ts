@@ -4,6 +4,7 @@ import { isBuiltInEngine } from "../../engines/registry.ts";
 import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import type { BatchTask } from "../measure/batches/messages.ts";
 import { getFileRequirements, isWorkloadFile } from "../system/input/workload-file.ts";
+import { isEmbedded } from "../targets.ts";
 import { pickAccess } from "./access.ts";
 import type { RunSettings } from "./combinations.ts";
 
@@ -21,7 +22,7 @@ export function toUsersBatchTask(run: RunSettings): BatchTask | undefined {
 export function toBatchTask(run: RunSettings): BatchTask | undefined {
   const { target, rival, engine, engineSettings, durability, cacheBytes, clients } = run;
   const { name, records, valueBytes, properties, compressionRatio } = run.workload;
-  if (target !== "engine" || rival !== undefined) return undefined;
+  if (!isEmbedded(target) || rival !== undefined) return undefined;
   const hasBatches = isWorkloadFile(name)
     ? getFileRequirements(name).includes("atomicBatch")
     : (run.workload.batch ?? getDefaultCallSizes(name).batch) > 1;

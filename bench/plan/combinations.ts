@@ -25,6 +25,13 @@ import type { PartSettings } from "../spec/table.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import type { TargetKind } from "../targets.ts";
+import {
+  isAttached,
+  isCalculated,
+  isForeign,
+  isSimulated,
+  startsNodeProcesses,
+} from "../targets.ts";
 import { omitDefaultAccess } from "./access.ts";
 import type {
   Conditions,
@@ -101,37 +108,27 @@ export function listCombinations(
 function listDimensions(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
   const { engine, durability, cache, cluster, keyspace, consistency, workload, load } = settings;
   const memory = hasEffect("memory", target) ? settings.memory : undefined;
-  // A running cluster cannot be reconfigured, so only the first value of each list is used.
-  const firstIfRemote = (choices: SettingChoice<object>[]) => {
-    return target === "remote" ? choices.slice(0, 1) : choices;
-  };
-  if (target === "store") {
-    return [
-      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
-      combine({ durability, cache: cache.slice(0, 1), memory }, []),
-      expandGroup("store", settings.store ?? [], expandStores),
-      expandFaultTimelines(settings.faults),
-      ...expandWorkloadsAndLoads(workload, load),
-    ];
-  }
-  if (target === "computed") {
-    return [
-      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
-      combine({ durability: durability.slice(0, 1), cache: cache.slice(0, 1) }, []),
-      expandComputations(settings),
-      ...expandWorkloadsAndLoads(workload, load),
-    ];
-  }
-  const clusterDimensions = [
-    firstIfRemote(expandGroup("cluster", cluster, combine)),
-    firstIfRemote(expandGroup("keyspace", keyspace, combine)),
+  const accepts = (group: string) => hasEffect(group, target);
+  // Of a list that cannot change the store, only the first value is used.
+  const limit = <T>(isFixed: boolean, choices: readonly T[]) =>
+    choices.slice(0, isFixed ? 1 : undefined);
+  const isFixed = isAttached(target) || isCalculated(target);
+  const lacksEngine = isForeign(target) || isCalculated(target);
+  const nodes = () => [
+    limit(isFixed, expandGroup("cluster", cluster, combine)),
+    limit(isFixed, expandGroup("keyspace", keyspace, combine)),
     expandGroup("consistency", consistency, combine),
-    expandFaultTimelines(settings.faults),
   ];
   return [
-    firstIfRemote(engine.flatMap((entry, i) => expandEngine(entry, ["engine", i]))),
-    firstIfRemote(combine({ durability, cache, memory }, [])),
-    ...(target === "engine" ? [] : clusterDimensions),
+    limit(
+      lacksEngine,
+      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])),
+    ),
+    limit(isFixed, combine({ durability, cache: limit(lacksEngine, cache), memory }, [])),
+    ...(accepts("store") ? [expandGroup("store", settings.store ?? [], expandStores)] : []),
+    ...(accepts("cluster") ? nodes() : []),
+    ...(accepts("faults") ? [expandFaultTimelines(settings.faults)] : []),
+    ...(isCalculated(target) ? [expandComputations(settings)] : []),
     ...expandWorkloadsAndLoads(workload, load),
   ];
 }
@@ -237,17 +234,16 @@ const QUORUM: Consistency = { level: "QUORUM" };
 
 export function makeRun(combination: Combination, addresses: readonly string[] | undefined) {
   const { target, durability, cache, memory, load, store, rival, sequence, computed } = combination;
-  if (computed !== undefined) return makeComputedRun(computed);
+  if (computed !== undefined) return makeComputedRun(target, computed);
   const engine = store === undefined ? combination.engine : getStoreName(store);
   const as = store === undefined ? combination.as : combination["store.as"];
   const cluster = buildCluster(combination);
   const run: RunSettings = {
     target,
-    ...(target === "remote" && addresses !== undefined ? { addresses } : {}),
+    ...(addresses && hasEffect("addresses", target) && { addresses }),
     engine,
     ...(as !== undefined && { as }),
-    // A running cluster has its own settings.
-    engineSettings: target === "remote" || store ? {} : parseEngineSettings(combination),
+    engineSettings: isForeign(target) ? {} : parseEngineSettings(combination),
     ...(store && { store }),
     ...(rival && { rival }),
     durability,
@@ -265,10 +261,10 @@ export function makeRun(combination: Combination, addresses: readonly string[] |
 }
 
 /** Creates the run for a computation. The store and workload fields hold placeholders. */
-function makeComputedRun(computed: Computation): RunSettings {
+function makeComputedRun(target: TargetKind, computed: Computation): RunSettings {
   const none = { records: 0, operations: 0, warmupOperations: 0, valueBytes: 0, properties: {} };
   return {
-    target: "computed",
+    target,
     computed,
     engine: COMPUTATIONS[computed.kind].source,
     engineSettings: {},
@@ -335,6 +331,7 @@ function buildCluster({
         }
       : consistency;
   const { digests } = consistency;
+  const accepts = (name: string) => hasEffect(`cluster.${name}`, target);
   return {
     nodes,
     replicas,
@@ -351,12 +348,11 @@ function buildCluster({
     fanOut,
     repair,
     wanMs: cluster.wan,
-    // Message latency is configurable only in simulation.
-    ...(target === "sim" && cluster.latency !== undefined ? { latency: cluster.latency } : {}),
-    ...(target === "sim" && cluster.costs !== "none" && { costs: cluster.costs }),
-    ...(hasEffect("cluster.slow", target) && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
-    ...(hasEffect("cluster.hints", target) && cluster.hints === false && { hints: false }),
-    ...(target === "processes" && cluster.antiEntropy === false && { antiEntropy: false }),
+    ...(accepts("latency") && cluster.latency !== undefined && { latency: cluster.latency }),
+    ...(accepts("costs") && cluster.costs !== "none" && { costs: cluster.costs }),
+    ...(accepts("slow") && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
+    ...(accepts("hints") && cluster.hints === false && { hints: false }),
+    ...(startsNodeProcesses(target) && cluster.antiEntropy === false && { antiEntropy: false }),
     ...(conflicts !== "linearizable" && consistency.hedge && { hedge: true }),
     ...(conflicts !== "linearizable" && digests !== undefined && { digests }),
   };
@@ -404,7 +400,7 @@ function findDefaultLengths({ target, workload, load, sequence, faults }: Combin
   const { offer } = buildLoad(load, target);
   // Faults and changes of the rate keep their times, so a warm-up would hide the early ones.
   const changes = Boolean(faults?.timeline.length) || (offer.kind === "open" && offer.change);
-  const isSteady = isSteadyWorkload(name) && !changes && target !== "sim";
+  const isSteady = isSteadyWorkload(name) && !changes && !isSimulated(target);
   if (!isLikeDbBench && !isSteady) return { operations, warmup: 0 };
   // A closed loop without think time offers an infinite rate, and so gets the longest warm-up.
   const ratePerSec = computeOfferedRate(offer, load.clients);

@@ -3,7 +3,6 @@
 
 import { ClusterError } from "../../cluster/errors.ts";
 import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster/node-engine.ts";
-import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
 import { restrictCapabilities } from "../../engines/drivers/description.ts";
 import type { Capabilities } from "../../engines/engine.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
@@ -11,17 +10,10 @@ import { findDbBenchmark, isDbBenchmark } from "../../workloads/db-bench/benchma
 import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
-import { VALUE_BYTES_MAX } from "../addons/databases/measured-store.ts";
-import {
-  LOCAL_KINDS,
-  type LocalKind,
-  normaliseServerCounts,
-} from "../addons/databases/start-local.ts";
-import { checkRival } from "../addons/rivals/plan.ts";
+import { loadRivals } from "../addon-stores.ts";
 import { supportsThreads } from "../agents/generators.ts";
 import { loadCostProfile } from "../costs/profile.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
-import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import {
@@ -30,9 +22,19 @@ import {
   type MeasuredCluster,
   sumCentreCounts,
 } from "../stores/cluster/measured-cluster.ts";
+import { SERVED_VALUE_BYTES_MAX } from "../stores/external-store.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
-import type { TargetKind } from "../targets.ts";
+import {
+  getStoreTarget,
+  getTarget,
+  hasSeparateNodes,
+  isDatabase,
+  isEmbedded,
+  isForeign,
+  isSimulated,
+  listTargets,
+} from "../targets.ts";
 import { findAccessProblem } from "./access.ts";
 import { checkAgeing } from "./ageing-runs.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
@@ -60,15 +62,17 @@ export async function findIncompatibility(
   stores: ReadonlyMap<string, Capabilities>,
   validator: SettingsValidator,
 ): Promise<Incompatibility | undefined> {
-  if (run.computed !== undefined) return checkComputation(run.computed);
-  if (run.target === "sim" && cluster?.antiEntropy === true) {
+  const target = getTarget(run.target);
+  if (target.store === "none") return target.findProblem?.(run);
+  if (isSimulated(run) && cluster?.antiEntropy === true) {
     const fix = "use target processes, or remove antiEntropy";
     return { reason: `simulated nodes never run anti-entropy; ${fix}`, at: "antiEntropy" };
   }
   const misuse =
     checkAgeing(run) ?? checkSequence(run, load.highest !== undefined) ?? checkDbBench(run);
   if (misuse !== undefined) return misuse;
-  if (run.rival !== undefined) return checkRival(run, load.highest !== undefined);
+  if (run.rival !== undefined)
+    return (await loadRivals()).checkRival(run, load.highest !== undefined);
   const supports = restrictCapabilities(stores.get(engine)!, run.engineSettings);
   const server = stores.get(run.store?.address ?? "");
   return (
@@ -76,9 +80,9 @@ export async function findIncompatibility(
     checkWorkload(run, supports, validator) ??
     checkEngine(run, supports) ??
     checkGenerators(run, supports) ??
-    checkStore(run) ??
     (run.cluster === undefined ? undefined : checkCluster(run.cluster, run)) ??
-    (faults === undefined ? undefined : checkFaults(run, faults.path)) ??
+    (await target.findProblem?.(run)) ??
+    (faults && (await checkFaults(run, faults.path))) ??
     (await validator.openEngine(run)) ??
     checkOperations(run, validator.makeWorkload(run) as Workload, server ?? supports, !!server) ??
     (await validator.probeBatches(run, supports))
@@ -91,7 +95,7 @@ function checkSequence(
 ): Incompatibility | undefined {
   if (sequence === undefined) return undefined;
   const refuse = (reason: string) => ({ reason: `a sequence ${reason}`, at: "name" });
-  if (target === "sim") return refuse("cannot run in virtual time; use target process");
+  if (isSimulated(target)) return refuse("cannot run in virtual time; use target process");
   if (faults.length > 0) return refuse("is not checked for lost writes; remove it, or the faults");
   if (isRateSearched) return refuse("has no single highest rate; remove it, or `highest`");
   const [own, other] = [true, false].map((isOwn) => {
@@ -105,7 +109,7 @@ function checkDbBench(run: RunSettings): Incompatibility | undefined {
   const { workload, target } = run;
   const { name, properties } = workload;
   if (!isDbBenchRun(run)) return undefined;
-  if (target !== "engine") {
+  if (!isEmbedded(target)) {
     const fix = `on target ${target}, use a workload such as workloadc or mix`;
     return { reason: `${name} is a benchmark of db_bench for single engines; ${fix}`, at: "name" };
   }
@@ -114,28 +118,9 @@ function checkDbBench(run: RunSettings): Incompatibility | undefined {
   return { reason: `${name} has no properties; remove ${property}`, at: property };
 }
 
-function checkComputation(computed: Computation): Incompatibility | undefined {
-  if (computed.kind === "staleness") {
-    const { n, r, w } = computed;
-    const requested = Math.max(r, w);
-    if (requested <= n) return undefined;
-    const reason = `cannot wait for ${requested} of ${n} replicas; r and w must be at most ${n}`;
-    return { reason, at: r === requested ? "r" : "w" };
-  }
-  if (computed.kind !== "placement" || computed.strategy !== "fixed-partitions") return undefined;
-  const { nodes, tokens } = computed;
-  if (nodes * tokens <= PARTITIONS_MAX) return undefined;
-  const requested = `${nodes} nodes with ${tokens} partitions each`;
-  return {
-    reason: `${requested} exceed the ring's maximum of ${PARTITIONS_MAX} partitions`,
-    at: "tokens",
-    alternativeCause: "nodes",
-  };
-}
-
 function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility | undefined {
   const { target, engine, durability, cluster } = run;
-  if (target === "remote" || target === "store") return undefined;
+  if (isForeign(target)) return undefined;
   const level = findDurabilityProblem(durability, supports, engine);
   if (level !== undefined) return { reason: level, at: "durability", alternativeCause: "engine" };
   const missing = cluster && findMissingNodeCapability(supports);
@@ -148,7 +133,7 @@ function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility 
   const coldProblem = findColdStartProblem(run, supports, engine);
   if (coldProblem !== undefined)
     return { reason: coldProblem, at: "cold", alternativeCause: "engine" };
-  return target === "sim" ? checkCosts(cluster!, engine) : undefined;
+  return isSimulated(target) ? checkCosts(cluster!, engine) : undefined;
 }
 
 function checkCosts({ costs, slow }: MeasuredCluster, engine: string): Incompatibility | undefined {
@@ -168,53 +153,23 @@ function checkGenerators(run: RunSettings, supports: Capabilities): Incompatibil
   const generatorProblem = findGeneratorProblem(run);
   if (generatorProblem !== undefined)
     return { reason: generatorProblem, at: "cores", alternativeCause: "clients" };
-  const { target, engine, cores = 1, store, faults, workload } = run;
+  const { target, engine, cores = 1, workload } = run;
   if (cores === 1) return undefined;
-  if (workload.trace !== undefined && target !== "engine") {
+  if (workload.trace !== undefined && !isEmbedded(target)) {
     const reason = "this target replays a trace with only one load generator; remove cores";
     return { reason, at: "cores" };
   }
-  if (target === "store") {
-    const isCustomAdapter = store?.address?.includes("#");
-    const hasInjectedFaults = faults.some(({ kind }) => kind !== "command");
-    if (isCustomAdapter) {
-      const reason = "a custom adapter supports only one load generator; remove cores";
-      return { reason, at: "cores" };
-    }
-    if (!hasInjectedFaults) return undefined;
-    const reason = "injecting faults into a store supports only one load generator; remove cores";
-    return { reason, at: "cores", alternativeCause: "faults" };
-  }
-  if (target === "sim" || target === "process") {
+  if (!getStoreTarget(target).hasSeveralGenerators) {
     return {
       reason: `target ${target} supports only one load generator; remove cores`,
       at: "cores",
     };
   }
-  if (target !== "engine" || supportsThreads({ supports })) return undefined;
+  if (!isEmbedded(target) || supportsThreads({ supports })) return undefined;
   return {
     reason: `${engine} can be used by only one thread at a time; remove cores`,
     at: "cores",
   };
-}
-
-/** Checks that the servers of an external store can be set up as the run requires. */
-function checkStore({ store, faults, memoryBytes }: RunSettings): Incompatibility | undefined {
-  if (store?.start === undefined) {
-    if (store === undefined || memoryBytes === undefined) return undefined;
-    const problem = "a memory limit requires a store that ringbench starts";
-    return { reason: `${problem}; use start instead of address, or remove memory`, at: "memory" };
-  }
-  const { nodes, findIncompatibility }: LocalKind = LOCAL_KINDS[store.start];
-  const counts = normaliseServerCounts(store.start, store);
-  if (counts.nodes > nodes.max) {
-    const reason = `${store.start} supports at most ${nodes.max} nodes here, got ${counts.nodes}`;
-    return { reason, at: "nodes", alternativeCause: "replicas" };
-  }
-  // Whether the servers must be set up so that the network between them can be partitioned.
-  const canCut = faults.some(({ kind }) => kind === "partition");
-  const reason = findIncompatibility?.({ ...counts, canCut });
-  return reason === undefined ? undefined : { reason, at: "nodes" };
 }
 
 /** Loads the workload's file, if it has one. */
@@ -250,8 +205,8 @@ function checkWorkload(
     const error = new WorkloadError("WORKLOAD_VALUE", emptied);
     return { reason: emptied, at: "deleteproportion", error };
   }
-  const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
-  const hasOwnNodes = cluster !== undefined && target !== "remote" && target !== "store";
+  const maxValueBytes = isEmbedded(target) ? supports.maxValueBytes : SERVED_VALUE_BYTES_MAX;
+  const hasOwnNodes = cluster !== undefined && !isForeign(target);
   const maxKeyBytes = hasOwnNodes ? computeNodeKeyBytesMax(supports) : supports.maxKeyBytes;
   // The cached workload may have been created with a different value size.
   const demands = listSizeRequirements(workload, created, workload.valueBytes);
@@ -260,10 +215,9 @@ function checkWorkload(
   const isLinearizable = cluster?.conflicts === "linearizable";
   // The capabilities of an external store are known only once its servers are running.
   const capabilities = { comparesAndSets: isLinearizable, expires: false };
-  const missing =
-    target === "store"
-      ? undefined
-      : findUnmetRequirement(getWorkloadRequirements(created), capabilities);
+  const missing = isDatabase(target)
+    ? undefined
+    : findUnmetRequirement(getWorkloadRequirements(created), capabilities);
   if (missing === undefined) return undefined;
   return { reason: `${engine}: ${missing.reason}`, at: missing.property, alternativeCause: "name" };
 }
@@ -296,7 +250,7 @@ function checkOperations(
   if (condition === "killed" && !supports.persistent) return refuse("reopening");
   if (synced && !supports.durability.includes("sync")) return refuse("durability sync");
   const isLinearizable = cluster?.conflicts === "linearizable";
-  const isUnknown = target === "remote" || (target === "store" && !isServer);
+  const isUnknown = isForeign(target) && !isServer;
   const canScan = !isLinearizable && (supports.scan || isUnknown);
   if (canScan || !created.kinds.includes(OperationKind.scan)) return undefined;
   return refuse("scans", isLinearizable ? "a linearizable keyspace" : engine);
@@ -306,7 +260,7 @@ function checkCluster(
   cluster: MeasuredCluster,
   { target, durability }: RunSettings,
 ): Incompatibility | undefined {
-  const { nodes, replicas, sloppy, wanMs, latency } = cluster;
+  const { nodes, replicas, wanMs, latency } = cluster;
   for (const [dc, n] of Object.entries(replicas)) {
     const nodeCount = nodes[dc];
     if (nodeCount === undefined) {
@@ -324,13 +278,9 @@ function checkCluster(
     const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";
     return { reason, at: "wan" };
   }
-  if (wanMs > 0 && target !== "sim" && target !== "processes") {
-    const fix = "use target sim or processes, or remove wan";
+  if (wanMs > 0 && !hasSeparateNodes(target)) {
+    const fix = `use target ${listTargets().filter(hasSeparateNodes).join(" or ")}, or remove wan`;
     return { reason: `WAN delay is not supported on target ${target}; ${fix}`, at: "wan" };
-  }
-  if (target === "process" && (centres > 1 || sloppy)) {
-    const reason = "target process supports neither several data centres nor sloppy quorums";
-    return { reason: `${reason}; use target sim`, at: centres > 1 ? "nodes" : "quorum" };
   }
   if (latency !== undefined && !LATENCY_MODEL_NAMES.includes(latency) && !/[./\\]/.test(latency)) {
     return {
@@ -375,34 +325,21 @@ function toReason(error: unknown): string {
     .replace(/: use an integer from .*/, "");
 }
 
-const FAULTS_BY_TARGET: Readonly<Record<TargetKind, readonly RunFault["kind"][]>> = {
-  engine: [],
-  sim: ["kill", "restart", "pause", "partition", "slow", "dc-loss", "disk-loss"],
-  process: [],
-  processes: [
-    ...(["kill", "restart", "pause", "partition", "dc-loss", "disk-loss"] as const),
-    ...(["join", "leave", "command"] as const),
-  ],
-  remote: ["command"],
-  store: ["kill", "restart", "pause", "partition", "promote", "command"],
-  computed: [],
-};
-
 const CUSTOM_COMMAND = "a custom command (kind: command)";
 
 /** @param path the path of the faults in the file */
-function checkFaults(run: RunSettings, path: Path): Incompatibility | undefined {
+async function checkFaults(run: RunSettings, path: Path): Promise<Incompatibility | undefined> {
   const { target, faults, workload, cluster } = run;
   if (faults.length === 0) return undefined;
   const centres = Object.keys(cluster?.nodes ?? {});
-  const nodes = new Set(listNodeNames(run));
+  const { faults: supported = [], listServers } = getStoreTarget(target);
+  const nodes = new Set((await listServers?.(run)) ?? listNodeNames(cluster));
   for (const [i, fault] of faults.entries()) {
-    if (!FAULTS_BY_TARGET[target].includes(fault.kind)) {
-      const supportingTargets = Object.entries(FAULTS_BY_TARGET).filter(([, kinds]) =>
-        kinds.includes(fault.kind),
-      );
-      const names = supportingTargets.map(([name]) => name).join(" or ");
-      const or = FAULTS_BY_TARGET[target].includes("command") ? `, or ${CUSTOM_COMMAND}` : "";
+    if (!supported.includes(fault.kind)) {
+      const names = listTargets((other) => {
+        return other.store !== "none" && other.faults?.includes(fault.kind) === true;
+      }).join(" or ");
+      const or = supported.includes("command") ? `, or ${CUSTOM_COMMAND}` : "";
       const reason =
         `fault ${fault.kind} is not supported on target ` + `${target}; use target ${names}${or}`;
       return { reason, at: path, within: [...path, i, "kind"] };
@@ -424,15 +361,8 @@ function checkFaults(run: RunSettings, path: Path): Incompatibility | undefined 
   return undefined;
 }
 
-/** Returns the names of the cluster's nodes, or of the store's servers. */
-function listNodeNames({ cluster, store }: RunSettings): string[] {
-  const names = (prefix: string, length: number) => {
-    return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
-  };
-  if (cluster !== undefined) return names("n", sumCentreCounts(cluster.nodes));
-  if (store?.start === undefined) return [];
-  const { nodes, replicas } = normaliseServerCounts(store.start, store);
-  return names(`${store.start}-`, nodes * (1 + replicas));
+function listNodeNames(cluster: MeasuredCluster | undefined): string[] {
+  return Array.from({ length: sumCentreCounts(cluster?.nodes ?? {}) }, (_, i) => `n${i + 1}`);
 }
 
 /** Checks the names of the nodes or data centres that a fault affects (`of`). */

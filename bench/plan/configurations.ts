@@ -8,10 +8,11 @@
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import type { NamedRival } from "../addons/rivals/plan.ts";
+import type { NamedRival } from "../addon-stores.ts";
 import { getReplaySpeed } from "../measure/loops/load-model.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { ExperimentPart } from "../spec/experiment-file.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
 import { isAgeingRun } from "./ageing-runs.ts";
 import {
   type Combination,
@@ -132,7 +133,7 @@ function listPartCombinations(
   return targets.flatMap((value, i) => {
     const target = { value, paths: [["target", i]] };
     const own = listCombinations(target, settings);
-    if (value !== "engine") return own;
+    if (!hasEffect("rival", value)) return own;
     const external = rivals.flatMap(({ name, rival, position }) => {
       // A rival has a thread for each client, so load generators mean nothing to it.
       const load = settings.load.map(({ cores: _, ...others }) => others);

@@ -8,6 +8,7 @@ import {
   isDbBenchmark,
 } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
+import { isEmbedded } from "../targets.ts";
 import { advanceSeed } from "./later-seeds.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
@@ -15,7 +16,7 @@ import type { PlannedRun } from "./planned-run.ts";
 export function isDbBenchRun(run: Pick<PlannedRun, "workload" | "sequence" | "target">): boolean {
   const { workload, sequence, target } = run;
   if (workload.name !== "mixgraph") return isDbBenchmark(workload.name);
-  const isPlain = target === "engine" && Object.keys(workload.properties).length === 0;
+  const isPlain = isEmbedded(target) && Object.keys(workload.properties).length === 0;
   return isPlain && sequence?.workloads.every(isDbBenchmark) === true;
 }
 

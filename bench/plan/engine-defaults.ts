@@ -5,6 +5,7 @@ import { isBuiltInEngine, isUnbuiltDriver, loadEngine } from "../../engines/regi
 import type { Result } from "../../reports/model/result.ts";
 import { sumCentreCounts } from "../stores/cluster/measured-cluster.ts";
 import { fitSettingsToCache } from "../stores/measured-engine.ts";
+import { isForeign } from "../targets.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 type EngineDefaults = NonNullable<Result["engineDefaults"]>;
@@ -18,7 +19,7 @@ export type EngineRun = Pick<PlannedRun, "engine" | "cacheBytes"> &
 
 /** Whether ringbench opens the engine itself. */
 export function isLocallyOpened({ store, target, rival }: Omit<EngineRun, "cacheBytes">): boolean {
-  return store === undefined && rival === undefined && target !== "remote";
+  return store === undefined && rival === undefined && !isForeign({ target });
 }
 
 /** The defaults of a driver are in its library. */

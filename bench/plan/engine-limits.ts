@@ -6,6 +6,7 @@ import { type Capabilities, DURABILITIES, type Durability } from "../../engines/
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
+import { isEmbedded } from "../targets.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 type Supports<Name extends keyof Capabilities> = Pick<Capabilities, Name>;
@@ -37,7 +38,7 @@ export function findBatchProblem(
   subject = "it",
 ): string | undefined {
   const isRequired = workload instanceof StepWorkload && workload.requires.includes("atomicBatch");
-  if (!isRequired || (target === "engine" && supports.atomicBatch)) return undefined;
+  if (!isRequired || (isEmbedded(target) && supports.atomicBatch)) return undefined;
   return `${subject} does not support atomic batches`;
 }
 

@@ -4,6 +4,7 @@ import { redactPasswords } from "../../reports/redaction/commands.ts";
 import { splitEngineName } from "../spec/engine-list.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
 import { toClusterFactors } from "../stores/cluster/measured-cluster.ts";
+import { startsNodeProcesses } from "../targets.ts";
 import { pickAccess } from "./access.ts";
 import { type Combination, NAMED_GROUPS, type RunSettings } from "./combinations.ts";
 import { formatLatencyLimits } from "./find-rate.ts";
@@ -160,7 +161,7 @@ function getSwitchFactors({ target, cluster }: RunSettings): Factors {
   const format = (isOn = true) => (isOn ? "on" : "off");
   return {
     ...(hasEffect("cluster.hints", target) && { hints: format(cluster?.hints) }),
-    ...(target === "processes" && { antiEntropy: format(cluster?.antiEntropy) }),
+    ...(startsNodeProcesses(target) && { antiEntropy: format(cluster?.antiEntropy) }),
   };
 }
 

@@ -4,6 +4,7 @@ import { isBuiltInEngine } from "../../engines/registry.ts";
 import { formatCommand } from "../../reports/format.ts";
 import { loadCostProfile } from "../costs/profile.ts";
 import { UsageError } from "../system/usage.ts";
+import { isSimulated } from "../targets.ts";
 import type { PlannedRun } from "./planned-run.ts";
 import { fingerprintModule } from "./user-modules.ts";
 
@@ -15,7 +16,7 @@ export function identifyFittedCode(engine: string): { code?: string } {
 
 /** Throws UsageError if a simulation would use the costs of another version of a user's engine. */
 export function checkFittedCode(runs: readonly PlannedRun[]): void {
-  const simulated = runs.filter(({ target, cluster }) => target === "sim" && cluster?.costs);
+  const simulated = runs.filter(({ target, cluster }) => isSimulated(target) && cluster?.costs);
   for (const [engine, own] of Map.groupBy(simulated, (run) => run.engine)) {
     const { code } = identifyFittedCode(engine);
     if (code === undefined) continue;

@@ -9,7 +9,7 @@ import type { Capabilities } from "../../engines/engine.ts";
 import { isBuiltInEngine, loadEngine } from "../../engines/registry.ts";
 import type { Protocol } from "../../reports/model/protocol.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
-import { findRivals } from "../addons/rivals/plan.ts";
+import { listRivals } from "../addon-stores.ts";
 import type { SkippedEngine } from "../spec/engine-list.ts";
 import { type ExperimentDiagnostic, ExperimentError } from "../spec/experiment-error.ts";
 import {
@@ -19,6 +19,7 @@ import {
   type PartLocator,
 } from "../spec/experiment-file.ts";
 import type { SettingProblem } from "../spec/explain.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
 import { isVirtual } from "../targets.ts";
 import { type Configuration, listConfigurations, type Rejection } from "./configurations.ts";
 import type { Factors } from "./factors.ts";
@@ -150,9 +151,8 @@ async function expandPart(
   const { locator, settings, targets } = part;
   const unknown = await findUnknownSettings(part, capabilities);
   if (unknown.length > 0) throw createExperimentError(locator, unknown);
-  const { rivals = [], skipped = [] } = targets.includes("engine")
-    ? findRivals(settings, "rival")
-    : {};
+  const hasRivals = targets.some((target) => hasEffect("rival", target));
+  const { rivals = [], skipped = [] } = hasRivals ? await listRivals(settings, "rival") : {};
   try {
     const listed = await listConfigurations([part], { capabilities, rivals }, validator);
     const diagnostics = toDiagnostics(listed.rejections, locator);

@@ -6,11 +6,10 @@ import type { Durability, EngineOptions } from "../../engines/engine.ts";
 import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import type { AccessOptions } from "../../workloads/access.ts";
 import type { KeyShape } from "../../workloads/keys.ts";
-import type { LocalStore } from "../addons/databases/start-local.ts";
-import type { BenchmarkProgram } from "../addons/rivals/db-bench/program.ts";
 import type { LoadModel } from "../measure/loops/load-model.ts";
 import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { Computation } from "../spec/computed.ts";
+import type { LocalStore } from "../spec/store-addresses.ts";
 import type { MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
 import type { ModelDraw } from "../system/input/trace-source.ts";
 import type { TargetKind } from "../targets.ts";
@@ -117,6 +116,21 @@ export interface PlannedStore {
    * namespace is created and then dropped.
    */
   readonly space?: string;
+}
+
+/** A program that accepts db_bench's flags. */
+export interface BenchmarkProgram {
+  /** The name that the program reports for itself. */
+  readonly name: string;
+  readonly version: string;
+  /** The executable and its leading arguments, to which the flags are appended. */
+  readonly argv: readonly string[];
+  /** Notes to add to each of the program's result rows. */
+  readonly notes: readonly string[];
+  /** Whether its `--version` says that it can run at a fixed rate. */
+  readonly canPace: boolean;
+  /** Whether the program may be given `--duration`. */
+  readonly acceptsDuration: boolean;
 }
 
 /** An external program that runs the benchmarks of db_bench on a store of its own. */

@@ -5,6 +5,7 @@
 import type { Protocol } from "../../reports/model/protocol.ts";
 import { Random } from "../../workloads/random.ts";
 import type { OperationTrace } from "../../workloads/traces/operation-trace.ts";
+import { isEmbedded } from "../targets.ts";
 import { adaptToAgeing, isAgeingRun } from "./ageing-runs.ts";
 import type { RunSettings } from "./combinations.ts";
 import { adaptToDbBench, isDbBenchRun } from "./db-bench-runs.ts";
@@ -128,7 +129,7 @@ function applyPasses(run: PlannedRun, passes: TracePasses | undefined): PlannedR
 
 function age(run: PlannedRun): PlannedRun {
   // The checks for stale reads and lost writes must see the load, which later trials lack.
-  const unchecked = run.target !== "engine" && { isJudged: false };
+  const unchecked = !isEmbedded(run) && { isJudged: false };
   return { ...run, finds: "as-left", isAged: true, ...unchecked };
 }
 
@@ -148,7 +149,7 @@ function planRehearsal(
   { warmup }: Protocol,
 ): PlannedRun[] {
   const [first] = runs as [PlannedRun];
-  const isEngine = first.target === "engine";
+  const isEngine = isEmbedded(first);
   if (first.rival !== undefined) return [];
   if (timedTrace !== undefined && isEngine) {
     return runs.flatMap((run) => planReplayRehearsal(run, timedTrace));

@@ -5,6 +5,7 @@ import { toRedactedJson } from "../../reports/redaction/commands.ts";
 import { createWorkloadByName, isSteadyWorkload } from "../../workloads/catalogue.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { hasWorkloadFile } from "../system/input/workload-file.ts";
+import { startsRealNodes } from "../targets.ts";
 import type { PlannedRun, PlannedTrial } from "./planned-run.ts";
 import { planSingleRun } from "./protocol.ts";
 
@@ -38,9 +39,8 @@ export function planSharedTrials(runs: readonly PlannedRun[]): PlannedTrial[] {
  * checked by the guarantees of one setting.
  */
 export function canShareCluster(run: PlannedRun): boolean {
-  const isStartedHere = run.target === "process" || run.target === "processes";
   const isDivisible = isSteadyWorkload(run.workload.name) && !hasWorkloadFile(run);
-  if (!isStartedHere || !isDivisible || run.faults.length > 0 || run.cold) return false;
+  if (!startsRealNodes(run) || !isDivisible || run.faults.length > 0 || run.cold) return false;
   // In few rounds, the later settings would find more records than the earlier ones.
   return countRounds(run) >= RANKING_RUNS_MIN || !insertsRecords(run);
 }

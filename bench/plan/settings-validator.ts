@@ -24,6 +24,7 @@ import { readGateOrder } from "../system/gate-link.ts";
 import { readModelSize, TraceCache } from "../system/input/trace-source.ts";
 import { createFileWorkload, isWorkloadFile } from "../system/input/workload-file.ts";
 import { UsageError } from "../system/usage.ts";
+import { isDatabase } from "../targets.ts";
 import { pickAccess } from "./access.ts";
 import { identifyBatchTask, toBatchTask, toUsersBatchTask } from "./batch-task.ts";
 import type { Combination, RunSettings } from "./combinations.ts";
@@ -122,7 +123,7 @@ export class SettingsValidator {
     if (getReplaySpeed(run.offer) === undefined) return withModelDraw(run);
     const trace = this.traces.open(run.workload.trace);
     const fitted = fitToTrace(run, trace);
-    if (run.target !== "store" || !hasTtls(trace)) return fitted;
+    if (!isDatabase(run) || !hasTtls(trace)) return fitted;
     // The checks would take a record that the store has expired for a lost write.
     const note = "trace: stale reads and lost writes are not checked, because records expire";
     return { ...fitted, isJudged: false, notes: [createNote("workload", note)] };

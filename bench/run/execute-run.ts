@@ -5,7 +5,6 @@
 // execution.ts has the steps of a run. On request, the store then ends with a crash, after which it
 // is read back (crash-check.ts). Runs that alternate on one cluster are in rounds/.
 
-import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import { prepareProfiling } from "../addons/explain/profiled-run.ts";
@@ -19,12 +18,8 @@ import { DataDir } from "../system/data-dir.ts";
 import { loadTraceReaders } from "../system/input/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../system/input/workload-file.ts";
 import { withCommandFaults } from "../targets/command-faults.ts";
-import {
-  createEngineTarget,
-  type RunTarget,
-  type RunTargetOptions,
-} from "../targets/run-target.ts";
-import type { TargetKind } from "../targets.ts";
+import type { RunTarget, RunTargetOptions } from "../targets/run-target.ts";
+import { getRealTimeTarget, isEmbedded } from "../targets.ts";
 import { executeAgeingPhases } from "./ageing/phases.ts";
 import { createStoreState, Execution } from "./measurement/execution.ts";
 import { executeInRounds } from "./rounds/shared-cluster.ts";
@@ -45,18 +40,6 @@ interface RealTimeEnvironment
   /** Whether faults may run user-supplied commands. Default: false. */
   readonly allowsCommands?: boolean;
 }
-
-/** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
-export const TARGETS = {
-  engine: createEngineTarget,
-  process: async (parts) =>
-    (await import("../targets/cluster-target.ts")).createInProcessTarget(parts),
-  processes: async (parts) =>
-    (await import("../targets/process-target.ts")).createProcessesTarget(parts),
-  remote: async (parts) => (await import("../targets/process-target.ts")).createRemoteTarget(parts),
-  store: async (parts) =>
-    (await import("../addons/databases/store-target.ts")).createStoreTarget(parts),
-} as const satisfies Partial<Record<TargetKind, (parts: RunTargetOptions) => Promise<RunTarget>>>;
 
 /**
  * Executes a trial in real time and yields one row per run. If the signal is aborted, the current
@@ -98,7 +81,7 @@ async function* executeRuns(
   { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, progress, onOutput } = observer;
-  const watch = new Watch(clock, runs[0]?.target === "engine" ? processTreeCounters : undefined);
+  const watch = new Watch(clock, runs.some(isEmbedded) ? processTreeCounters : undefined);
   watch.onState = observer.onState;
   const watched = { ...observer, watch };
   const dataDir = new DataDir(dataParent);
@@ -108,11 +91,6 @@ async function* executeRuns(
     for (let remaining = runs; remaining.length > 0;) {
       const run = remaining[0]!;
       if (folder !== undefined) markStoreOpen(folder);
-      const kind = run.target;
-      assert(
-        kind !== "sim" && kind !== "computed",
-        "simulated and computed runs must execute in a virtual-time thread",
-      );
       const parts = {
         run,
         kept: folder,
@@ -125,7 +103,8 @@ async function* executeRuns(
         onOutput,
         ...loadSource,
       };
-      const target = withCommandFaults(await TARGETS[kind](parts), run.faults, {
+      const opened = await getRealTimeTarget(run.target).open(parts);
+      const target = withCommandFaults(opened, run.faults, {
         timer,
         signal,
         dir: dataDir.path,

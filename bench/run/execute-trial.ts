@@ -13,7 +13,7 @@ import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { locateTrace } from "../system/input/piped-traces.ts";
 import { hasWorkloadFile } from "../system/input/workload-file.ts";
 import type { RunTargetOptions } from "../targets/run-target.ts";
-import { isVirtual } from "../targets.ts";
+import { isInProcess, isVirtual } from "../targets.ts";
 import { executeAgeingTrial } from "./ageing/trial.ts";
 import { executeRealTimeTrial } from "./execute-run.ts";
 import { identifyCluster } from "./rounds/shared-cluster.ts";
@@ -54,9 +54,9 @@ export const executeTrial: ExecuteTrial = async function* (trial, observer, opti
   const [first] = trial.runs as [PlannedRun];
   const { clock, timer, dataParent, source, turns } = options;
   const environment = { ...source, clock, timer, dataParent };
-  const isKilled = first.target === "process" && observer.onCrashCheck !== undefined;
+  const isKilled = isInProcess(first) && observer.onCrashCheck !== undefined;
   // A driver stays loaded, and a process can have only one runtime of Go and one RocksDB.
-  const hasDriver = first.target === "process" && isDriverEngine(first.engine);
+  const hasDriver = isInProcess(first) && isDriverEngine(first.engine);
   if (trial.isAgeing) return yield* executeAgeingTrial(trial, observer, options);
   // A trial on an aged store ends with `kill -9`, so it needs its own process on any target.
   if (isEngineLike(trial)) yield* executeInChildProcess(trial, observer, options);

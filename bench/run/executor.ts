@@ -2,7 +2,7 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
-import { executeRivalTrial } from "../addons/rivals/rival-target.ts";
+import { loadRivals } from "../addon-stores.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedTrial } from "../plan/planned-run.ts";
 import { planSingleRun } from "../plan/protocol.ts";
@@ -10,6 +10,7 @@ import { readGateOrder } from "../system/gate-link.ts";
 import type { MemoryGroup } from "../system/process/memory-group.ts";
 import { isUnplannedExit } from "../system/store-error.ts";
 import type { RunTarget } from "../targets/run-target.ts";
+import { isEmbedded } from "../targets.ts";
 import type { CrashObserver } from "./checks/check.ts";
 import { type CheckedTrial, Checks } from "./checks/checks.ts";
 import type { HostContext } from "./context.ts";
@@ -102,12 +103,14 @@ export function createExecutor(context: HostContext, options: ExecutorOptions): 
       const sparing = isKeptByUser(part.kept) && { onCrashCheck: undefined };
       return execute(part, { ...observer, ...sparing }, trialOptions);
     };
-    if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
+    if (stores === undefined || !isEmbedded(trial.runs[0]!)) return executeOne(trial);
     const notify = (line: string) => observer.progress.reportSkipped(line);
     return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
   const executeChecked: ExecuteSteps = async function* (trial, observer, opened) {
-    if (trial.runs[0]!.rival) return yield* executeRival(trial, observer, dataParent);
+    if (trial.runs[0]!.rival) {
+      return yield* (await loadRivals()).executeRivalTrial(trial, observer, dataParent);
+    }
     const checked = describe(trial, observer, opened);
     if (opened && !opened.isLimited) await checks.before(checked);
     const rows: Row[] = [];
@@ -156,13 +159,6 @@ async function* holdRows(
     throw error;
   } finally {
     for (const row of held) yield finish(row);
-  }
-}
-
-async function* executeRival(trial: PlannedTrial, observer: RunObserver, dataParent: string) {
-  for await (const row of executeRivalTrial(trial, observer, dataParent)) {
-    // Each client of a rival is a thread of its program.
-    yield { ...row, via: "rival", threads: row.concurrency } satisfies Row;
   }
 }
 

@@ -7,6 +7,7 @@ import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { readJobMemory } from "../system/process/job-memory.ts";
 import { UsageError } from "../system/usage.ts";
+import { isEmbedded } from "../targets.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 
 const PROBE_RECORDS = 100_000;
@@ -19,7 +20,7 @@ export async function checkMemoryLimits(
 ): Promise<void> {
   const spareBytes = (run: (typeof runs)[number]) =>
     (run.memoryBytes ?? Number.POSITIVE_INFINITY) - run.cacheBytes;
-  const engines = runs.filter(({ target }) => target === "engine");
+  const engines = runs.filter(isEmbedded);
   const [tightest] = engines.toSorted((a, b) => spareBytes(a) - spareBytes(b));
   if (tightest?.memoryBytes === undefined) return;
   const { memoryBytes, cold: _, finds: __, isLoad: ___, rival: ____, ...run } = tightest;

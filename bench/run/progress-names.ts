@@ -8,6 +8,7 @@ import { shortenStoreNames } from "../../reports/text/names/store-names.ts";
 import type { Factors } from "../plan/factors.ts";
 import type { ExperimentRun, ExperimentTrial } from "../plan/plan.ts";
 import { createEmptyRow } from "../targets/empty-row.ts";
+import { isForeign } from "../targets.ts";
 
 export type LabelRow = (row: Row, run: ExperimentRun, trial: ExperimentTrial) => Row;
 
@@ -46,6 +47,6 @@ export function planProgressNames(
 /** An engine file declares its name, and a running cluster or a database reports its settings. */
 function isNamedByPlan({ configuration: { settings } }: ExperimentTrial): boolean {
   const { target, engine, rival, as: label } = settings;
-  if (target === "remote" || target === "store" || rival !== undefined) return false;
+  if (isForeign(target) || rival !== undefined) return false;
   return label !== undefined || !isPath(engine);
 }

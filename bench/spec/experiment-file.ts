@@ -5,6 +5,7 @@ import type { GivenClaim } from "../addons/claims/evaluate-claims.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import type { TargetKind } from "../targets.ts";
+import { getTarget, isCalculated, isSimulated } from "../targets.ts";
 import { withAgeingDefaults } from "./ageing-entry.ts";
 import { resolveEngineGroups, unpinBesideVersions } from "./engine-groups.ts";
 import { expandDefaults } from "./expand-defaults.ts";
@@ -129,7 +130,8 @@ function withStore(address: string, data: RawSettings): RawSettings {
 }
 
 function withCosts({ costs, defaultCosts }: CostOptions, data: RawSettings): RawSettings {
-  if ((costs ?? defaultCosts) === undefined || ![data.target].flat().includes("sim")) return data;
+  if ((costs ?? defaultCosts) === undefined || ![data.target].flat().map(String).some(isSimulated))
+    return data;
   const { cluster = {} } = data;
   // The schema reports an entry that is not a mapping.
   const complete = (entry: unknown) =>
@@ -260,7 +262,7 @@ function parsePart(part: RawSettings, fileLocator: PartLocator): ExperimentPart 
   const isComputed =
     data.target === undefined
       ? (data.placement ?? data.detection ?? data.staleness) !== undefined
-      : [data.target].flat().every((target) => target === "computed");
+      : [data.target].flat().every((target) => isCalculated(String(target)));
   const complete = isComputed ? { ...NO_WORKLOAD, ...data } : data;
   const result = partSchema.safeParse(complete, { reportInput: true });
   if (!result.success) throw createExperimentError(locator, explainIssues(result.error.issues));
@@ -269,12 +271,13 @@ function parsePart(part: RawSettings, fileLocator: PartLocator): ExperimentPart 
   const hasClusterSettings = findUnusedSettings(data, ["engine"]).length > 0;
   const defaultTarget = hasStore ? "store" : hasClusterSettings ? "process" : "engine";
   const targets = settings.target ?? [isComputed ? "computed" : defaultTarget];
+  const missing = findMissingSettings(targets, settings);
   // A part that targets an external database or a computation may inherit cluster settings that are
   // meant for other parts, so only its own settings are reported as unused.
   const unused = findUnusedSettings(data, targets).filter(({ path: [group], key }) => {
     return !(hasStore || isComputed) || locator.hasOwn(String(group ?? key));
   });
-  const problems = [...unused, ...findMissingSettings(targets, settings)];
+  const problems = [...unused, ...missing];
   if (problems.length > 0) throw createExperimentError(locator, problems);
   return { settings, written: expandDefaults(data, targets), targets, locator };
 }
@@ -282,24 +285,13 @@ function parsePart(part: RawSettings, fileLocator: PartLocator): ExperimentPart 
 /** Reports the targets whose required settings (where to run, or what to compute) are missing. */
 function findMissingSettings(
   targets: readonly TargetKind[],
-  { addresses, store, placement, detection, staleness }: PartSettings,
+  settings: Readonly<Record<string, unknown>>,
 ): SettingProblem[] {
-  const problems: SettingProblem[] = [];
-  if (addresses === undefined && targets.includes("remote")) {
-    const message = "target remote requires the cluster's `addresses`, such as [10.0.0.1:7000]";
-    problems.push({ path: ["target"], message });
-  }
-  if (store === undefined && targets.includes("store")) {
-    problems.push({
-      path: ["target"],
-      message: "target store requires `store`, such as {start: redis}",
-    });
-  }
-  if ((placement ?? detection ?? staleness) === undefined && targets.includes("computed")) {
-    const message = "target computed requires `placement`, `detection` or `staleness`";
-    problems.push({ path: ["target"], message });
-  }
-  return problems;
+  return targets.flatMap((name) => {
+    const { requires } = getTarget(name);
+    if (!requires || requires.anyOf.some((key) => settings[key] !== undefined)) return [];
+    return { path: ["target"], message: `target ${name} requires ${requires.text}` };
+  });
 }
 
 export function createExperimentError(

@@ -1,9 +1,9 @@
 // The settings of the table (table.ts) for stores that are not ours: databases and rivals.
 
 import { z } from "zod";
-import { LOCAL_STORES } from "../addons/databases/start-local.ts";
 import { as, choice, count, oneOrMore, settings } from "./kinds.ts";
 import { setting } from "./setting.ts";
+import { LOCAL_STORES } from "./store-addresses.ts";
 
 export const store = settings({
   as,
@@ -39,6 +39,27 @@ export const store = settings({
   message: "specify either the `address` of a running database or `start`, but not both",
 });
 
+export interface StoreAddressFlags {
+  readonly store?: string;
+  readonly reads?: string;
+  readonly writes?: string;
+}
+
+/** Extracts the address and consistency levels of the first database in the settings. */
+export function getStoreAddressFlags(settings: {
+  readonly store?: readonly z.output<typeof store>[];
+}): StoreAddressFlags {
+  const { address, reads, writes } = settings.store?.[0] ?? {};
+  return {
+    ...(address === undefined ? {} : { store: address }),
+    ...(reads && { reads: reads[0]! }),
+    ...(writes && { writes: writes[0]! }),
+  };
+}
+
+/** The one rival that needs no permission to run. */
+export const DB_BENCH = "db_bench";
+
 export const rival = settings({
   as,
   command: setting(z.string().min(1), {
@@ -50,7 +71,7 @@ export const rival = settings({
     text: "Size of the program's cache, or `default` for db_bench's own.",
     default: "`cache`",
   }),
-}).refine(({ command, cache }) => cache !== "default" || command === "db_bench", {
+}).refine(({ command, cache }) => cache !== "default" || command === DB_BENCH, {
   message: "only db_bench reports its default cache size; specify a size",
   path: ["cache"],
 });

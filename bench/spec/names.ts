@@ -10,12 +10,12 @@ import { FILTER_KINDS } from "../../engines/lsm/table/filter.ts";
 import { isBuiltInEngine, normaliseEngineName } from "../../engines/registry.ts";
 import { normaliseModuleName } from "../../engines/user-module.ts";
 import { normaliseName } from "../../workloads/nearest.ts";
-import { LOCAL_STORES } from "../addons/databases/start-local.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import { UsageError } from "../system/usage.ts";
 import { NATIVE, parseVariant, SETTING_PATTERN } from "./engine-list.ts";
 import { SHORTHAND_KEYS } from "./expand-defaults.ts";
 import { TIMELINE_FAULTS } from "./faults.ts";
+import { LOCAL_STORES } from "./store-addresses.ts";
 import { SETTINGS } from "./table.ts";
 import { BUILT_IN_WORKLOADS } from "./workload-source.ts";
 

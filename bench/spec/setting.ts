@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { formatCount } from "../../reports/format.ts";
 import type { TargetKind } from "../targets.ts";
+import { listTargets } from "../targets.ts";
 
 interface SettingInfo {
   /** A description in full sentences. `--help` shows the first sentence. */
@@ -13,8 +14,6 @@ interface SettingInfo {
   readonly flag?: string;
   /** Other spellings of the flag, such as that of db_bench, which the help omits. */
   readonly older?: readonly string[];
-  /** The targets that support the setting; all of them by default. */
-  readonly targets?: readonly TargetKind[];
 }
 
 export interface Setting extends SettingInfo {
@@ -22,6 +21,8 @@ export interface Setting extends SettingInfo {
   readonly path: string;
   /** Whether this is a group that only contains other settings. */
   readonly isGroup: boolean;
+  /** The targets that accept the setting; absent if every target does. */
+  readonly targets?: readonly TargetKind[];
   /** The default value, in file syntax. */
   readonly value?: unknown;
   /** The fixed names among its valid values. */
@@ -62,22 +63,36 @@ function listChoices(schema: z.core.$ZodType): string[] {
 
 type Shape = Readonly<Record<string, z.ZodType>>;
 
+/** The settings that do not depend on the target. */
+const COMMON_SETTINGS = ["repeat", "target", "seed"];
+
+function listAcceptingTargets(path: string): TargetKind[] {
+  return listTargets(({ settings }) => settings.includes(path));
+}
+
 /** @param groups the schemas of those entries of `part` that are groups of settings */
 export function describeSettings(
   part: Shape,
   groups: Readonly<Record<string, { readonly shape: Shape }>>,
 ): Setting[] {
   return Object.entries(part).flatMap(([name, schema]) => {
-    const own = SETTING_INFO.get(schema)!;
+    const targets = listAcceptingTargets(name);
+    const own = {
+      ...SETTING_INFO.get(schema)!,
+      ...(!COMMON_SETTINGS.includes(name) && { targets }),
+    };
     // Keys that are common to all groups, such as `as`, have no metadata and are not listed here.
     const members = Object.entries(groups[name]?.shape ?? {}).filter(([, member]) =>
       SETTING_INFO.has(member),
     );
     const children = members.map(([key, member]) => {
-      const { targets = own.targets, ...info } = SETTING_INFO.get(member)!;
       const path = `${name}.${key}`;
-      const choices = listChoices(member);
-      return { ...info, ...(targets && { targets }), path, isGroup: false, choices };
+      const listing = listAcceptingTargets(path);
+      const info = {
+        ...SETTING_INFO.get(member)!,
+        targets: listing.length > 0 ? listing : targets,
+      };
+      return { ...info, path, isGroup: false, choices: listChoices(member) };
     });
     const choices = listChoices(schema);
     return [{ ...own, path: name, isGroup: children.length > 0, choices }, ...children];

@@ -1,3 +1,18 @@
+// The forms in which a user names an external database.
+
+/** The databases that ringbench can start on this machine. */
+export const LOCAL_STORES = ["redis", "etcd", "postgres", "cassandra"] as const;
+export type LocalStore = (typeof LOCAL_STORES)[number];
+
+/** Whether `--store` names a database to start, rather than the address of a running one. */
+export function isLocalStoreName(store: string): store is LocalStore {
+  return LOCAL_STORES.includes(store as LocalStore);
+}
+
+export function isCassandraAddress(target: string): boolean {
+  return target.startsWith("cassandra://");
+}
+
 /**
  * Returns the URL scheme of an address: "redis" for both redis://HOST and ./mine.ts#redis://HOST.
  */

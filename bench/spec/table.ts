@@ -9,7 +9,7 @@ import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../../engines/quantity.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
-import { STORE_TARGETS, TARGETS } from "../targets.ts";
+import { getTarget, listTargets } from "../targets.ts";
 import { ACCESS_SETTINGS } from "./access.ts";
 import { detection, placement, staleness } from "./computed.ts";
 import { rival, store } from "./external-stores.ts";
@@ -85,30 +85,25 @@ const cluster = settings({
       "Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan " +
       "(docs/concepts/pbs.md), or a file.",
     default: "lan",
-    targets: ["sim"],
   }),
   costs: setting(oneOrMore(z.string()).prefault("auto"), {
     flag: "--costs <profile>",
     text:
       "CPU costs of simulated nodes: auto for the engine's built-in profile, a file from " +
       "`quorum --calibrate`, or none for nodes of unlimited speed.",
-    targets: ["sim"],
   }),
   slow: setting(oneOrMore(slowness()).exactOptional(), {
     flag: "--slow <factor>",
     text: "Multiplies the CPU time of the last node, such as 4.",
     default: "1",
-    targets: ["sim", "processes"],
   }),
   hints: setting(oneOrMore(onOrOff()).exactOptional(), {
     text: "Whether nodes store hints for replicas that miss writes (docs/cluster/repair.md).",
     default: "on",
-    targets: ["sim", "processes"],
   }),
   antiEntropy: setting(oneOrMore(onOrOff()).exactOptional(), {
     text: "Whether nodes compare and repair replicas by themselves (docs/cluster/repair.md).",
     default: "on, but always off on target sim",
-    targets: ["sim", "processes"],
   }),
 });
 
@@ -216,7 +211,6 @@ const workload = settings({
     text:
       "Runs the workloads in `name` one after another on one store, instead of each on its " +
       "own. Stale reads and lost writes are then not checked.",
-    targets: ["engine", "process", "processes", "remote", "store"],
   }),
   records: setting(oneOrMore(count({ min: 1 })).prefault(10_000), {
     flag: "--records <n>",
@@ -239,14 +233,12 @@ const workload = settings({
     text:
       "Duration of the warm-up, such as 5s, instead of a number of operations. It is the same " +
       "for fast and slow engines.",
-    targets: ["engine"],
   }),
   cold: setting(oneOrMore(onOrOff()).exactOptional(), {
     flag: "--cold",
     text:
       "Measure without warm-up, and with the store's files evicted from the page cache. The " +
       "store is reopened first. Requires Linux.",
-    targets: ["engine", "process"],
   }),
   time: setting(oneOrMore(duration({ min: 1, max: 7 * 86_400_000 })).exactOptional(), {
     flag: "--time <time>",
@@ -270,7 +262,6 @@ const workload = settings({
       "CSV, Redis MONITOR output or model that the trace workload replays " +
       "(docs/guides/traces.md). The entire file is replayed unless " +
       "`operations` or `time` sets a limit.",
-    targets: ["engine", "sim", "process", "processes", "store"],
   }),
   properties: setting(properties.prefault({}), {
     flag: "--property <name=value>",
@@ -364,17 +355,14 @@ const load = settings({
       "Replays a trace at its recorded times: 1 keeps the gaps, 10 is ten times as fast. " +
       "There is no warm-up unless `warmup` is set.",
     default: "the gaps are ignored",
-    targets: ["engine", "sim", "process", "processes", "store"],
   }),
   waitForCompactions: setting(oneOrMore(onOrOff()).exactOptional(), {
     flag: "--wait-for-compactions",
     text: "Writes wait until no compaction is due, to measure amplification in a steady state.",
-    targets: ["engine"],
   }),
   writeRate: setting(oneOrMore(rate()).exactOptional(), {
     text: "Puts per second of the extra client in readwhilewriting.",
     default: "unlimited",
-    targets: ["engine"],
   }),
   recordLatency: setting(oneOrMore(onOrOff()).exactOptional(), {
     text: "With false, only throughput is measured, which saves reading the clock.",
@@ -411,7 +399,7 @@ const load = settings({
     path: ["waitForCompactions"],
   });
 
-const CLUSTER_TARGETS = ["sim", "process", "processes", "remote"] as const;
+const TARGET_SUMMARIES = listTargets().map((name) => `${name}: ${getTarget(name).summary}.`);
 
 /** The settings of one "part": a sub-experiment under `parts`, or a file that has no `parts`. */
 const part = {
@@ -419,16 +407,12 @@ const part = {
     flag: "--repeat <n>",
     text: "Runs per configuration. A ranking requires 3.",
   }),
-  target: setting(oneOrMore(choice("target", TARGETS)).exactOptional(), {
-    text:
-      "What to benchmark. engine: an engine alone. sim: a cluster in virtual time. process: " +
-      "a cluster in one process. processes: one process per node. remote: a running cluster. " +
-      "store: an external database. computed: a metric of an algorithm, without a store.",
+  target: setting(oneOrMore(choice("target", listTargets())).exactOptional(), {
+    text: `What to benchmark. ${TARGET_SUMMARIES.join(" ")}`,
     default: "inferred from the other settings: engine, process, store or computed",
   }),
   addresses: setting(z.array(address).min(1).exactOptional(), {
     text: "Nodes of a running cluster, as HOST:PORT.",
-    targets: ["remote"],
   }),
   store: setting(
     oneOrMore(
@@ -436,7 +420,6 @@ const part = {
     ).exactOptional(),
     {
       text: "External databases to benchmark instead of a ringbench engine or cluster.",
-      targets: ["store"],
     },
   ),
   engine: setting(
@@ -449,24 +432,21 @@ const part = {
         "(go, rust, c, native), or your own. " +
         "May include engine settings (docs/reference/settings.md), which apply to every node: " +
         "{name: lsm, memtableBytes: [4MiB, 8MiB]}.",
-      targets: ["engine", ...CLUSTER_TARGETS],
     },
   ),
   rival: setting(
     oneOrMore(
       withShorthand(rival, "command", "expected a command, or {command: db_bench, cache: 1GiB}"),
     ).exactOptional(),
-    { text: "External programs that run the benchmarks of db_bench.", targets: ["engine"] },
+    { text: "External programs that run the benchmarks of db_bench." },
   ),
   durability: setting(oneOrMore(choice("durability", DURABILITIES)).prefault("os"), {
     flag: "--durability <level>",
     text: "Durability of an acknowledged write on each replica: memory, os, group, sync.",
-    targets: STORE_TARGETS,
   }),
   cache: setting(oneOrMore(size({ min: 0 })).prefault("32MiB"), {
     flag: "--cache <bytes>",
     text: "Memory for caches and write buffers, shared by all nodes.",
-    targets: STORE_TARGETS,
   }),
   memory: setting(oneOrMore(size({ min: 1 })).exactOptional(), {
     flag: "--memory <bytes>",
@@ -475,15 +455,12 @@ const part = {
       "multi-process cluster or a database that ringbench starts, the limit applies to each " +
       "node. Requires Linux.",
     default: "none",
-    targets: ["engine", "processes", "store"],
   }),
   cluster: setting(oneOrMore(cluster).prefault({}), {
     text: "Nodes of the cluster, and latencies between them.",
-    targets: CLUSTER_TARGETS,
   }),
   keyspace: setting(oneOrMore(keyspace).prefault({}), {
     text: "Replicas of each key, and the policy for concurrent writes.",
-    targets: CLUSTER_TARGETS,
   }),
   consistency: setting(
     oneOrMore(withShorthand(consistency, "level", "expected a level, or {r: 2, w: 2}")).prefault(
@@ -491,19 +468,16 @@ const part = {
     ),
     {
       text: "How many replicas must respond to a read and to a write.",
-      targets: CLUSTER_TARGETS,
     },
   ),
   workload: setting(
     oneOrMore(withShorthand(workload, "name", "expected a workload, or its settings")),
     {
       text: "The operations, and the records that they work on.",
-      targets: STORE_TARGETS,
     },
   ),
   load: setting(oneOrMore(load).prefault({}), {
     text: "Clients, and the rate of their operations.",
-    targets: STORE_TARGETS,
   }),
   faults: setting(
     z
@@ -515,7 +489,6 @@ const part = {
     {
       text: "Faults to inject. To compare several lists, name them: {healthy: [], killed: [...]}.",
       default: "none",
-      targets: [...CLUSTER_TARGETS, "store"],
     },
   ),
   placement: setting(
@@ -526,7 +499,7 @@ const part = {
         "expected a strategy, or {strategy: random-tokens, nodes: 30}",
       ),
     ).exactOptional(),
-    { text: "How evenly keys are placed on nodes.", targets: ["computed"] },
+    { text: "How evenly keys are placed on nodes." },
   ),
   detection: setting(
     oneOrMore(
@@ -534,7 +507,6 @@ const part = {
     ).exactOptional(),
     {
       text: "How quickly failures are detected, and how often they are reported falsely.",
-      targets: ["computed"],
     },
   ),
   staleness: setting(
@@ -543,7 +515,6 @@ const part = {
     ).exactOptional(),
     {
       text: "The fraction of stale reads predicted by the PBS model (docs/concepts/pbs.md).",
-      targets: ["computed"],
     },
   ),
 };

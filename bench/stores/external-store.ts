@@ -7,6 +7,12 @@ import type { StalenessOracle } from "../staleness/oracle.ts";
 import { createClientTarget } from "./client-backend.ts";
 import type { AcknowledgedWrites, UserBytes } from "./client-target.ts";
 
+/**
+ * The limit of a value that is sent in a request. Redis accepts values of up to 512 MiB. The other
+ * stores accept less, but still more than a workload writes.
+ */
+export const SERVED_VALUE_BYTES_MAX = 8 * 2 ** 20;
+
 interface ExternalStoreOptions {
   readonly supports: Capabilities;
   /** Creates the clients for a target: one per data centre with clients. */

@@ -3,6 +3,7 @@
 
 import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
+import { isAttached } from "../targets.ts";
 import { toRowFaults } from "./command-faults.ts";
 import { describeClusterForRows } from "./row-names.ts";
 import { describeEngineForRows } from "./run-target.ts";
@@ -10,7 +11,7 @@ import { describeEngineForRows } from "./run-target.ts";
 export function createEmptyRow(run: PlannedRun): Row {
   const { workload, clients, offer: loadModel, faults, engineSettings } = run;
   // The settings of a running cluster are unknown without a connection.
-  const cluster = run.target === "remote" ? undefined : run.cluster;
+  const cluster = isAttached(run) ? undefined : run.cluster;
   const loop: Loop =
     loadModel.kind === "closed"
       ? { ...loadModel, clients }

@@ -2,7 +2,6 @@
 
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
-import { clearSpace } from "../addons/databases/served-store.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import { connectClients } from "../stores/cluster/cluster-clients.ts";
 import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
@@ -19,8 +18,7 @@ export async function clearClusterSpace(
   const { connections, keyspace } = await connectClients(time, addresses, credentials);
   const [{ client }] = connections as [Connection];
   try {
-    const abandoned = new ClusterSpace(space, keyspace).toAbandoned(client);
-    return await clearSpace(abandoned, { space, endpoint: addresses.join(",") });
+    return await new ClusterSpace(space, keyspace).clearAbandoned(client);
   } finally {
     for (const connection of connections) connection.close();
   }

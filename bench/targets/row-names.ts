@@ -11,18 +11,8 @@ import {
   type MeasuredCluster,
   toClusterSettings,
 } from "../stores/cluster/measured-cluster.ts";
-import type { TargetKind } from "../targets.ts";
+import { getStoreTarget } from "../targets.ts";
 import { describeEngineForRows, type RunTarget, withSettings } from "./run-target.ts";
-
-const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
-  engine: "",
-  process: "",
-  sim: "sim",
-  processes: "processes",
-  remote: "remote",
-  store: "",
-  computed: "",
-};
 
 /**
  * Returns the name and settings that identify a cluster in result rows. Different settings produce
@@ -37,7 +27,7 @@ export function describeClusterForRows(
 ): Required<Pick<StoreModule, "name" | "store" | "cluster">> {
   // The name has an engine file by its path, and only `store` has the name that it declares.
   const engine = formatVersionedEngine(describeEngineForRows(run).store);
-  const label = formatClusterLabel(engine, cluster, TARGET_LABELS[run.target]);
+  const label = formatClusterLabel(engine, cluster, getStoreTarget(run.target).label ?? "");
   return {
     name: withSettings(label, run.engineSettings),
     store: describeEngineForRows(run, declaredName).store,

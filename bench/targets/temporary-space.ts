@@ -1,6 +1,14 @@
-// Removes the space of a run from a running cluster or database, which ringbench did not start.
+// Names and removes the space of a run on a running cluster or database.
 
+import { wallClockMs } from "../../engines/storage/machine.ts";
 import type { RunTargetOptions } from "./run-target.ts";
+
+let lastSpace = 0;
+
+/** Returns a unique name, so that concurrent runs do not collide, even from different machines. */
+export function createSpaceName(): string {
+  return `run-${wallClockMs().toString(36)}-${process.pid}-${++lastSpace}`;
+}
 
 /** A failure is only a warning: the store may have crashed, which does not invalidate the rows. */
 export async function removeTemporarySpace(

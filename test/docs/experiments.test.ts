@@ -4,10 +4,11 @@ import fs from "node:fs";
 import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 import { SETTINGS } from "../../bench/spec/table.ts";
-import { STORE_TARGETS, type TargetKind } from "../../bench/targets.ts";
+import { listTargets, type TargetKind } from "../../bench/targets.ts";
 import { expectRecorded } from "../support/recorded.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/reference/experiments.md", import.meta.url));
+const STORE_TARGETS = listTargets(({ store }) => store !== "none");
 const HEADER = "| setting | target | default | meaning |\n|---|---|---|---|\n";
 
 function formatRow({

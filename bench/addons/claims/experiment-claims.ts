@@ -17,6 +17,7 @@ import { YamlSource } from "../../spec/yaml-source.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { explainMissingStep, explainStepMetric } from "../../system/step-names.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
+import { isAttached, isEmbedded, isSimulated } from "../../targets.ts";
 import { findClaimAcrossSplit } from "../shards/split.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { listCases } from "./checks.ts";
@@ -40,12 +41,12 @@ export function nameEngines(
 ): (ExperimentRun & { readonly moduleName?: string })[] {
   return runs.map((run) => {
     // A running cluster has engines of its own, so its rows do not name that of the plan.
-    if (run.target === "remote") return { ...run, as: run.as ?? "cluster" };
+    if (isAttached(run)) return { ...run, as: run.as ?? "cluster" };
     const declared = names.get(run.engine);
     const name = declared === undefined ? run.engine : getKeyEngine(declared);
     if (name === run.engine) return run;
     // Other cluster rows already use the engine name from the experiment file.
-    const isRenamed = run.target === "engine" || isVersionedDriver(run.engine);
+    const isRenamed = isEmbedded(run) || isVersionedDriver(run.engine);
     return { ...run, moduleName: name, ...(isRenamed && { as: run.as ?? name }) };
   });
 }
@@ -75,7 +76,7 @@ export function checkClaims(
   });
   if (problems.length > 0) throw new ExperimentError(problems);
   // A simulation is deterministic, so it needs no repeats.
-  if (checkable.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
+  if (checkable.length === 0 || runs.every(isSimulated)) return undefined;
   return describeRepeatsNeeded(
     checkable.map(({ given }) => given),
     cells,
@@ -92,7 +93,7 @@ export function listClaimWarnings(
   runs: readonly ExperimentRun[],
 ): string[] {
   const cells = groupIntoCells([], runs);
-  const hasOneSeed = runs.every(({ target, repeat }) => target === "sim" && repeat === 1);
+  const hasOneSeed = runs.every(({ target, repeat }) => isSimulated(target) && repeat === 1);
   const undecidable = claims.flatMap(({ given: { claim } }) => {
     const reason = findClaimError(claim, cells)
       ? undefined
@@ -148,7 +149,7 @@ function checkClusterOnlyMetrics(
   if (runs.length > 0 && runs.every(hasWorkloadFile)) {
     return `${metric} is not checked for a workload file; use a built-in workload for this claim`;
   }
-  if (runs.some(({ target }) => target !== "engine")) return undefined;
+  if (runs.some(({ target }) => !isEmbedded(target))) return undefined;
   const advice = "measure a cluster, for example with `target: sim`";
   return `a standalone engine has no ${metric}; ${advice}`;
 }
@@ -224,7 +225,7 @@ function findMissingEngineReason(
   const named = parts
     .flatMap(({ settings }) => settings.engine)
     .filter(({ name, as }) => tokens.includes(name) || (as !== undefined && tokens.includes(as)));
-  const isRemote = parts.every(({ targets }) => targets.every((target) => target === "remote"));
+  const isRemote = parts.every(({ targets }) => targets.every(isAttached));
   if (isRemote && named.some(({ as }) => as === undefined))
     return "a running cluster has its own engines; remove the engine from the claim";
   return absent.find(({ engine }) => named.some(({ name }) => name === engine))?.reason;

@@ -2,8 +2,15 @@
 
 import type { Addon } from "../../addon.ts";
 import { COMMAND_GROUPS } from "../../cli/command-groups.ts";
+import { DATABASE_TARGET } from "./target.ts";
 
 export const DATABASES_ADDON: Addon = {
+  targets: { store: DATABASE_TARGET },
+  imports: { "ringbench/store": new URL("./public.ts", import.meta.url) },
+  stores: {
+    databases: async () => (await import("./databases.ts")).DATABASES,
+    agentConnector: async () => (await import("./agent-store.ts")).connectAgent,
+  },
   commands: {
     stores: {
       group: COMMAND_GROUPS.compare,

@@ -1,25 +1,37 @@
 // Implements `choose --store`, which compares external databases with the engines. Their records
 // persist across all trials, and are removed at the end.
 
-import type { Durability } from "../../../engines/engine.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import type { FindServers, ServerRequest } from "../../addon-stores.ts";
 import type { ComparedEngine } from "../../methods/choose/questions/experiment.ts";
 import type { InstalledEngines } from "../../methods/choose/questions/installed.ts";
+import type { Session } from "../../run/benchmark.ts";
+import { isLocalStoreName } from "../../spec/store-addresses.ts";
 import type { WarningSink } from "../../system/usage.ts";
-import { clearSpace, createSpaceName } from "./served-store.ts";
-import { isLocalStoreName, type StartedServers } from "./started-servers.ts";
+import { createSpaceName } from "../../targets/temporary-space.ts";
+import { clearSpace } from "./served-store.ts";
+import { StartedServers } from "./started-servers.ts";
 import {
   connectSingleClient,
   describeDurabilityMismatch,
   describeWriteLocation,
   formatClearAdvice,
-  type StoreAddressFlags,
+  inspectStore,
 } from "./store-address.ts";
 import { parseStoreAddress } from "./store-kinds.ts";
 
-interface ServerRequest {
-  readonly servers: readonly StoreAddressFlags[];
-  readonly run: { readonly durability: Durability };
+export function openServers(
+  session: Session,
+  dataParent: string,
+  memoryBytes?: number,
+): FindServers {
+  const started = new StartedServers(session, dataParent, memoryBytes);
+  session.defer(() => started.close());
+  return async (request) => {
+    if (session.isDryRun)
+      return { found: [], skipped: [], unreached: await listServerNames(request) };
+    return { ...(await connectServers(session, request, started)), unreached: [] };
+  };
 }
 
 /**
@@ -37,8 +49,7 @@ export async function connectServers(
   for (const { store = "", ...levels } of servers) {
     const address = await started.resolveAddress(store, durability);
     const space = createSpaceName();
-    const { store: opened, module } = await connectSingleClient(address, levels, space);
-    await opened.close();
+    const { store: opened, module } = await inspectStore(address, levels);
     const displayAddress = redactPasswords(address);
     for (const warning of opened.warnings ?? []) context.warn(`${displayAddress}: ${warning}`);
     const { supports, name: engine } = module;
@@ -58,7 +69,7 @@ export async function connectServers(
 }
 
 /** Names the servers for a dry run, without contacting them. Rejects if an address is malformed. */
-export async function listServerNames({ servers }: ServerRequest): Promise<string[]> {
+async function listServerNames({ servers }: ServerRequest): Promise<string[]> {
   const addresses = servers.map(({ store = "" }) => store);
   for (const address of addresses) if (!isLocalStoreName(address)) await parseStoreAddress(address);
   return addresses.map((address) => redactPasswords(address));

@@ -3,14 +3,11 @@
 import type { Capabilities } from "../../../engines/engine.ts";
 import type { NonEngineStore, StoreModule } from "../../measure/store.ts";
 import type { StalenessOracle } from "../../staleness/oracle.ts";
-import { createExternalMeasuredStore } from "../../stores/external-store.ts";
+import {
+  createExternalMeasuredStore,
+  SERVED_VALUE_BYTES_MAX,
+} from "../../stores/external-store.ts";
 import type { ServedStore, StoreUse } from "./served-store.ts";
-
-/**
- * Redis accepts values of up to 512 MiB. The other stores accept less, but still more than a
- * workload writes.
- */
-export const VALUE_BYTES_MAX = 8 * 2 ** 20;
 
 interface StoreAccess extends Pick<ServedStore, "clients"> {
   /** Detects stale reads. */
@@ -46,7 +43,7 @@ export function createServedModule(
     persistent: true,
     minKeyBytes: 0,
     maxKeyBytes: 1024,
-    maxValueBytes: VALUE_BYTES_MAX,
+    maxValueBytes: SERVED_VALUE_BYTES_MAX,
   };
   const { copies: n, servers: nodes = n, version, notes } = store;
   return {

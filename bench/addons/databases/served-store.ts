@@ -7,7 +7,6 @@
 //  I2. A non-empty space that is not marked as created by ringbench is rejected.
 
 import type { Durability } from "../../../engines/engine.ts";
-import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { StorePromise } from "../../../reports/model/result.ts";
 import type { StoreClient } from "../../measure/store-client.ts";
 import { StoreError } from "../../system/store-error.ts";
@@ -106,16 +105,6 @@ export interface ServedStore extends ServedSpace {
   readonly findsPrimaries?: boolean;
 }
 
-let lastSpace = 0;
-
-/**
- * Returns a unique space name, so that concurrent runs do not collide, even from different
- * machines.
- */
-export function createSpaceName(): string {
-  return `run-${wallClockMs().toString(36)}-${process.pid}-${++lastSpace}`;
-}
-
 export interface ClaimSpaceOptions extends Pick<StoreUse, "space" | "scans"> {
   /** The address of the store, for error messages. */
   readonly endpoint: string;
@@ -169,3 +158,5 @@ function createForeignDataError(space: string, endpoint: string, advice: string)
   const problem = `${endpoint} has keys under ringbench:${space} that ringbench did not write`;
   return new StoreError("STORE_FOREIGN", `${problem}; ${advice}`);
 }
+
+export { createSpaceName } from "../../targets/temporary-space.ts";

@@ -2,6 +2,7 @@
 
 import type { Durability } from "../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../faults/server-links.ts";
+import type { LocalStore } from "../../spec/store-addresses.ts";
 import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./servers/local-servers.ts";
 import { findNamespaceProblem } from "./servers/network.ts";
@@ -54,7 +55,7 @@ function findRedisIncompatibility({ nodes, replicas, canCut }: LocalCounts): str
 }
 
 /** The module for each store is imported only when that store is started. */
-export const LOCAL_KINDS = {
+export const LOCAL_KINDS: Readonly<Record<LocalStore, LocalKind>> = {
   redis: {
     nodes: { default: 1, max: REDIS_CLUSTER_SERVERS_MAX },
     replicasMax: 5,
@@ -99,10 +100,7 @@ export const LOCAL_KINDS = {
       return startLocalCassandra(dir, options, linkDeps);
     },
   },
-} as const satisfies Readonly<Record<string, LocalKind>>;
-
-export type LocalStore = keyof typeof LOCAL_KINDS;
-export const LOCAL_STORES = Object.keys(LOCAL_KINDS) as readonly LocalStore[];
+};
 
 /**
  * Normalises the node and replica counts. For stores in which every node holds every record,
@@ -115,3 +113,5 @@ export function normaliseServerCounts(
   const hasReplicas = LOCAL_KINDS[kind].replicasMax > 0;
   return hasReplicas ? { nodes, replicas } : { nodes: nodes + replicas, replicas: 0 };
 }
+
+export { LOCAL_STORES, type LocalStore } from "../../spec/store-addresses.ts";

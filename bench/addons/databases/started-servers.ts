@@ -4,23 +4,12 @@ import type { Durability } from "../../../engines/engine.ts";
 import { formatBytes } from "../../../reports/format.ts";
 import type { Session } from "../../run/benchmark.ts";
 import type { HostContext } from "../../run/context.ts";
+import { isLocalStoreName } from "../../spec/store-addresses.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import type { LocalServers } from "./servers/local-servers.ts";
-import {
-  LOCAL_KINDS,
-  LOCAL_STORES,
-  type LocalStore,
-  normaliseServerCounts,
-} from "./start-local.ts";
+import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
 
 type ServerContext = HostContext & Pick<Session, "fail">;
-
-/**
- * Returns whether `--store` names a database to start, rather than the address of a running one.
- */
-export function isLocalStoreName(store: string): store is LocalStore {
-  return LOCAL_STORES.includes(store as LocalStore);
-}
 
 /**
  * Starts one deployment per kind of database and durability level, shared by all of a command's

@@ -10,31 +10,17 @@ import {
   getStoreFeatures,
 } from "../../measure/workload-requirements.ts";
 import type { HostContext } from "../../run/context.ts";
-import type { PartSettings } from "../../spec/table.ts";
+import type { StoreAddressFlags } from "../../spec/external-stores.ts";
+import { SERVED_VALUE_BYTES_MAX } from "../../stores/external-store.ts";
 import { parseExactChoice, UsageError } from "../../system/usage.ts";
 import type { KeptStore } from "../../targets/run-target.ts";
-import { createServedModule, VALUE_BYTES_MAX } from "./measured-store.ts";
+import { createSpaceName } from "../../targets/temporary-space.ts";
+import { createServedModule } from "./measured-store.ts";
 import { claimSpace, type ServedKind } from "./served-store.ts";
 import { parseStoreAddress } from "./store-kinds.ts";
 
 /** The namespace that the `ycsb` command writes to. */
 export const YCSB_SPACE = "ycsb";
-
-export interface StoreAddressFlags {
-  readonly store?: string;
-  readonly reads?: string;
-  readonly writes?: string;
-}
-
-/** Extracts the store's address and consistency levels from the settings. */
-export function getStoreAddressFlags({ store: [store] = [] }: PartSettings): StoreAddressFlags {
-  const { address, reads, writes } = store ?? {};
-  return {
-    ...(address === undefined ? {} : { store: address }),
-    ...(reads && { reads: reads[0]! }),
-    ...(writes && { writes: writes[0]! }),
-  };
-}
 
 /**
  * Connects to a store for the `ycsb` command, which leaves its records in place, and reports where
@@ -49,11 +35,10 @@ export async function connectYcsbStore(
   workload: CoreWorkload,
 ): Promise<KeptStore> {
   const { kinds, recordBytesMax, properties } = workload;
-  if (recordBytesMax > VALUE_BYTES_MAX) {
+  if (recordBytesMax > SERVED_VALUE_BYTES_MAX) {
     const description = `records of up to ${recordBytesMax} bytes`;
-    throw new UsageError(
-      `${description} exceed the limit of ${VALUE_BYTES_MAX} bytes for --store; use shorter fields`,
-    );
+    const limit = `the limit of ${SERVED_VALUE_BYTES_MAX} bytes for --store`;
+    throw new UsageError(`${description} exceed ${limit}; use shorter fields`);
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
@@ -93,6 +78,13 @@ export async function connectSingleClient(
   const connectOptions = { ...resolveLevels(flags, kind), space, clients: 1, scans: false };
   const store = await kind.connect(url, connectOptions);
   return { store, module: createServedModule(kind.name, store, connectOptions) };
+}
+
+/** Connects only to learn what the store is. Rejects as `connectYcsbStore` does. */
+export async function inspectStore(address: string, flags: StoreAddressFlags = {}) {
+  const connected = await connectSingleClient(address, flags, createSpaceName());
+  await connected.store.close();
+  return connected;
 }
 
 /** Returns why a server cannot be compared at the requested durability; undefined if it can. */

@@ -13,10 +13,12 @@ import {
   getWorkloadRequirements,
 } from "../../measure/workload-requirements.ts";
 import type { PlannedRun, PlannedStore } from "../../plan/planned-run.ts";
+import type { LocalStore } from "../../spec/store-addresses.ts";
 import { StalenessOracle } from "../../staleness/oracle.ts";
 import { checkRegisterHistory } from "../../staleness/registers.ts";
 import { loadTraceReaders } from "../../system/input/run-trace.ts";
 import { StoreError } from "../../system/store-error.ts";
+import type { WarningSink } from "../../system/usage.ts";
 import { startLoadSources } from "../../targets/load-sources.ts";
 import {
   keepStoreOpen,
@@ -25,11 +27,12 @@ import {
   rejectAllFaults,
   toSharedWorkload,
 } from "../../targets/run-target.ts";
-import { removeTemporarySpace } from "../../targets/temporary-space.ts";
+import { createSpaceName, removeTemporarySpace } from "../../targets/temporary-space.ts";
 import { createServedModule } from "./measured-store.ts";
-import { claimSpace, createSpaceName, type ServedStore, type StoreUse } from "./served-store.ts";
+import { claimSpace, type ServedStore, type StoreUse } from "./served-store.ts";
 import { ServerFaults } from "./server-faults.ts";
-import { LOCAL_KINDS, type LocalStore, normaliseServerCounts } from "./start-local.ts";
+import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
+import { describeWriteLocation } from "./store-address.ts";
 import { parseStoreAddress } from "./store-kinds.ts";
 
 /**
@@ -131,11 +134,7 @@ function allowsStalenessCheck(run: PlannedRun): boolean {
   return run.isJudged !== false && getWorkloadRequirements(run.workload).expireSeconds === 0;
 }
 
-/**
- * Test-connects to the already running stores that these runs use, and resolves to their addresses
- * without passwords. Rejects with StoreError if a store cannot be measured.
- */
-export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]> {
+export async function probeStores(runs: readonly PlannedRun[], sink: WarningSink): Promise<void> {
   const addresses = new Set<string>();
   const tried = new Set<string>();
   for (const run of runs) {
@@ -160,7 +159,7 @@ export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]
     }
     addresses.add(redactPasswords(address));
   }
-  return [...addresses];
+  for (const location of addresses) sink.warn(describeWriteLocation(location, "run-..."));
 }
 
 /** Removes a space over a new connection. Rejects with StoreError. */
@@ -205,10 +204,6 @@ async function createConnectOptions(run: PlannedRun, address: string): Promise<S
   return { space: run.store!.space ?? createSpaceName(), ...levels, clients: run.clients, scans };
 }
 
-/**
- * Validates the address and consistency levels without contacting a server. Rejects with the same
- * errors as a run would.
- */
 export async function checkStore(store: PlannedStore): Promise<void> {
   await resolveLevels(store, store.address ?? `${store.start}://127.0.0.1`);
 }

@@ -1,5 +1,13 @@
-// Programs with db_bench's flags and output, as targets.
+// Programs with db_bench's flags and output, as rivals of the engines.
 
 import type { Addon } from "../../addon.ts";
 
-export const RIVALS_ADDON: Addon = {};
+export const RIVALS_ADDON: Addon = {
+  stores: {
+    async rivals() {
+      const { checkRival, findRivals } = await import("./plan.ts");
+      const { executeRivalTrial } = await import("./rival-target.ts");
+      return { findRivals, checkRival, executeRivalTrial };
+    },
+  },
+};

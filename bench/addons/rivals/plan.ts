@@ -2,42 +2,25 @@
 // that accepts db_bench's flags, such as db_bench itself.
 
 import { isDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
+import type { FoundRivals, NamedRival } from "../../addon-stores.ts";
 import { ACCESS_SETTING_NAMES, formatAccessFlag } from "../../plan/access.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
-import type { PlannedRival } from "../../plan/planned-run.ts";
 import type { Incompatibility } from "../../plan/settings-validator.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
+import { DB_BENCH } from "../../spec/external-stores.ts";
 import { parseBytes } from "../../spec/numbers.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import { UsageError } from "../../system/usage.ts";
 import { PACING_ADVICE } from "./db-bench/pacing.ts";
-import { DB_BENCH, findDbBench, findRival, readDbBenchCacheBytes } from "./db-bench/program.ts";
+import { findDbBench, findRival, readDbBenchCacheBytes } from "./db-bench/program.ts";
 
 const NOT_ON_PATH = "db_bench is not on the PATH (Debian package: rocksdb-tools)";
 const UNKNOWN_CACHE_SIZE = "db_bench does not report its default cache size";
 
-export interface NamedRival {
-  /** The name in rows, which no other store of the part has. */
-  readonly name: string;
-  readonly rival: PlannedRival;
-  /** The position of its entry in the setting `rival`. */
-  readonly position: number;
-}
-
-/** Lists the commands that `findRivals` would run, apart from the installed db_bench. */
-export function listRivalCommands({ rival = [] }: PartSettings): string[] {
-  return rival.map(({ command }) => command).filter((command) => command !== DB_BENCH);
-}
-
-/**
- * Asks each rival for its name and version. Throws UsageError for one that does not respond.
- *
- * @param label the name of the setting in messages
- */
 export function findRivals(
   { rival: entries = [], engine }: PartSettings,
   label: string,
-): { readonly rivals: NamedRival[]; readonly skipped: SkippedEngine[] } {
+): FoundRivals {
   const rivals: NamedRival[] = [];
   const skipped: SkippedEngine[] = [];
   const taken = new Set(engine.map(({ name, as }) => as ?? name));

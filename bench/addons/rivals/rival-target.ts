@@ -19,7 +19,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import { stampMeasuredAt } from "../../measure/result.ts";
-import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { BenchmarkProgram, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { measureDiskUsage, syncFiles } from "../../system/data-files.ts";
 import { MemoryGroup } from "../../system/process/memory-group.ts";
@@ -28,7 +28,7 @@ import { ProgramMonitor } from "./db-bench/monitor.ts";
 import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./db-bench/output.ts";
 import { isPaced, toPacedRow } from "./db-bench/pacing.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./db-bench/plan.ts";
-import { type BenchmarkProgram, runProgram } from "./db-bench/program.ts";
+import { runProgram } from "./db-bench/program.ts";
 import { buildNativeRow } from "./db-bench/row.ts";
 
 /** The settings that all benchmarks of a trial share. */
@@ -60,14 +60,16 @@ export async function* executeRivalTrial(
     workload: { ...first.workload, operations: Math.max(...counts) || first.workload.records },
     isTimed: counts.includes(0),
   };
-  const skip = (run: PlannedRun) => ({ ...createEmptyRow(run), skipped: "not supported" });
+  // Each client of a rival is a thread of its program.
+  const mark = (row: Row): Row => ({ ...row, via: "rival", threads: row.concurrency });
+  const skip = (run: PlannedRun) => mark({ ...createEmptyRow(run), skipped: "not supported" });
   const dataDir = new DataDir(dataParent);
   let next = 0;
   try {
     for await (const row of runProcesses(settings, { ...observer, run: first.repeat, dataDir })) {
       while (runs[next]!.workload.name !== row.benchmark) yield skip(runs[next++]!);
       next++;
-      yield { ...row, target: "engine" };
+      yield mark({ ...row, target: first.target });
     }
     if (!observer.signal.aborted) yield* runs.slice(next).map(skip);
   } finally {

@@ -1,7 +1,7 @@
 // Combines the journals of an experiment's shards into the rows of one result. It never measures.
 //
 //  1. Each journal must come from the same plan, build and user code as this command.
-//  2. Each block contributes the rows of one attempt (bench/addons/shards/attempts.ts), or none: the
+//  2. Each block contributes the rows of one attempt (attempts.ts), or none: the
 //     rows of an unfinished block would have no partners to be compared with.
 //  3. Each row is labelled with its machine, and the result describes every machine.
 
@@ -17,10 +17,10 @@ import type { Provenance, Session } from "../../run/benchmark.ts";
 import { JOURNAL_NAME, Journal } from "../../run/journal/journal.ts";
 import type { JournalEntry } from "../../run/journal/journal-entry.ts";
 import { listSessions, readSavedResult } from "../../run/journal/row-origins.ts";
+import { DB_BENCH } from "../../spec/external-stores.ts";
 import { checkFolder, checkReportFolder } from "../../system/folders.ts";
 import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
-import { DB_BENCH } from "../rivals/db-bench/program.ts";
 import { chooseAttempt, listAttempts } from "./attempts.ts";
 import { type Block, listBlocks, type Shard, selectBlocks } from "./blocks.ts";
 import { describeShardedPlan } from "./shard.ts";

@@ -13,7 +13,7 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { computeSha256 } from "../../system/package-info.ts";
 import { getSourceHash } from "../../system/source-hash.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isVirtual } from "../../targets.ts";
+import { isAttached, isVirtual } from "../../targets.ts";
 import { formatShard, listBlocks, type Shard, selectBlocks } from "./blocks.ts";
 import { readShardJournal, type ShardedPlan } from "./shard-journal.ts";
 
@@ -49,7 +49,7 @@ export function planShard(
 /** Returns the address of a store that the runs use but do not start. */
 export function findSharedStore(runs: readonly ExperimentRun[]): string | undefined {
   const all = runs.map(({ target, addresses, store }) => {
-    return target === "remote" ? addresses?.[0] : store?.address;
+    return isAttached(target) ? addresses?.[0] : store?.address;
   });
   return all.find((address) => address !== undefined);
 }

@@ -7,12 +7,7 @@ import { REOPEN } from "../../../reports/analysis/metrics/metrics.ts";
 import type { ChooseDocument } from "../../../reports/model/commands/choose.ts";
 import { createNote } from "../../../reports/model/row/row-notes.ts";
 import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
-import {
-  clearServers,
-  connectServers,
-  listServerNames,
-} from "../../addons/databases/choose-servers.ts";
-import { StartedServers } from "../../addons/databases/started-servers.ts";
+import { loadDatabases } from "../../addon-stores.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
 import { checkRealRun } from "../../run/dry-run.ts";
@@ -185,8 +180,9 @@ async function readQuestions(given: Spec, dataParent: string, signal: AbortSigna
 async function prepareQuestions(questions: readonly Question[], shared: SharedState) {
   const { session } = shared;
   const { dataParent, bounds } = questions[0]!;
-  const started = new StartedServers(session, dataParent, bounds[0]?.memoryBytes);
-  session.defer(() => started.close());
+  const hasServers = questions.some(({ servers }) => servers.length > 0);
+  const databases = hasServers ? await loadDatabases() : undefined;
+  const findServers = databases?.openServers(session, dataParent, bounds[0]?.memoryBytes);
   const prepared: PreparedQuestion[] = [];
   const allSkipped = new Map<string, InstalledEngines["skipped"][number]>();
   for (const question of questions) {
@@ -194,12 +190,11 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
       ...question,
       workloads: [question.workload],
     });
-    const servers = session.isDryRun ? [] : question.servers;
-    const served = await connectServers(session, { ...question, servers }, started);
+    const served = (await findServers?.(question)) ?? { found: [], skipped: [], unreached: [] };
     // A dry run lists the drivers without building them, and the servers without connecting.
     const unbuilt = question.engines.filter(({ engine }) => isUnbuiltDriver(engine));
     const unreached = session.isDryRun
-      ? [...unbuilt.map(({ name }) => name), ...(await listServerNames(question))]
+      ? [...unbuilt.map(({ name }) => name), ...served.unreached]
       : [];
     const engines = [...local.found, ...served.found];
     const skipped = [...local.skipped, ...served.skipped];
@@ -366,6 +361,8 @@ async function answerOne(
     return grown;
   } finally {
     for (const { kept } of engines) if (kept !== undefined) stores?.release(kept);
-    await clearServers({ warn: session.warn, program }, engines);
+    if (engines.some(({ server }) => server !== undefined)) {
+      await (await loadDatabases()).clearServers({ warn: session.warn, program }, engines);
+    }
   }
 }

@@ -4,8 +4,8 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { EngineError } from "../../../engines/errors.ts";
-import type { ServedStore } from "../../addons/databases/engines-store.ts";
-import { findRivals } from "../../addons/rivals/plan.ts";
+import type { ComparedDatabase } from "../../addon-stores.ts";
+import { listRivals } from "../../addon-stores.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import {
@@ -20,6 +20,7 @@ import { probeEngines } from "../../spec/experiment-input.ts";
 import type { CommandSettings, PartSettings } from "../../spec/table.ts";
 import { formatClusterLabel } from "../../stores/cluster/measured-cluster.ts";
 import { withSettings } from "../../targets/run-target.ts";
+import { isEmbedded } from "../../targets.ts";
 import type { SuiteRequest } from "./spec.ts";
 
 export interface ComparedStores {
@@ -40,11 +41,11 @@ export interface ComparedStores {
  */
 export async function listComparedStores(
   request: SuiteRequest,
-  served: ServedStore | undefined,
+  served: ComparedDatabase | undefined,
   dataParent: string,
 ): Promise<ComparedStores> {
   const { part, traces } = request;
-  const { rivals, skipped: missingRivals } = findRivals(part, "--rival");
+  const { rivals, skipped: missingRivals } = await listRivals(part, "--rival");
   const given = [...new Set(part.engine.map(({ name }) => name))];
   const { capabilities, names, absent } = await probeEngines(given, dataParent);
   const isThreaded = part.load.some(({ cores }) => cores?.some((count) => count > 1));
@@ -60,7 +61,7 @@ export async function listComparedStores(
   const { rejections } = listed;
   // If only the stores differ, their names are enough to distinguish the rows.
   const standalone = [...listed.configurations, ...rejections].filter(({ settings }) => {
-    return settings.target === "engine" && settings.rival === undefined;
+    return isEmbedded(settings) && settings.rival === undefined;
   });
   const count = part.engine.filter(({ name }) => names.has(name)).length;
   const isVaried = new Set(standalone.map(({ settings }) => JSON.stringify(settings))).size > count;
@@ -98,7 +99,7 @@ export function withCounts(part: CommandSettings): CommandSettings {
 function listParts(
   { part, clusters }: SuiteRequest,
   isThreaded: boolean,
-  served: ServedStore | undefined,
+  served: ComparedDatabase | undefined,
   standIn: string,
 ): PlannedPart[] {
   const single = { ...part, load: part.load.map(({ cores: _, ...load }) => load) };

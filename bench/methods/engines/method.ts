@@ -4,7 +4,8 @@ import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
-import { openServedStore, type ServedStore } from "../../addons/databases/engines-store.ts";
+import type { ComparedDatabase } from "../../addon-stores.ts";
+import { loadDatabases } from "../../addon-stores.ts";
 import { getLatencyBuckets } from "../../measure/record/latency-buckets.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import { listMixWarnings } from "../../plan/mix-warnings.ts";
@@ -35,6 +36,7 @@ import { toClusterSettings } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isDatabase, isEmbedded } from "../../targets.ts";
 import { describeConfig } from "./config.ts";
 import { type ComparedStores, listComparedStores, withCounts } from "./experiment.ts";
 import { StoreLabels } from "./labels.ts";
@@ -139,7 +141,7 @@ function describeSkip({ engine, reason }: SkippedEngine): string {
 function formatTitle({ suite, part }: SuiteRequest, { configurations, getName }: ComparedStores) {
   const others = configurations
     .map(({ settings }) => settings)
-    .filter(({ rival, target }) => rival !== undefined || target !== "engine");
+    .filter(({ rival, target }) => rival !== undefined || !isEmbedded(target));
   const names = [...part.engine.map(({ name, as = name }) => as), ...others.map(getName)];
   return `${suite.name}: ${[...new Set(names)].join(", ")}`;
 }
@@ -157,7 +159,8 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   if (spec.cold) checkColdCacheSupport(dataParent);
   const names = part.engine.map(({ name }) => name);
   await session.provideEngines(names);
-  const served = await openServedStore(part, dataParent, session);
+  const served =
+    part.store && (await (await loadDatabases()).openCompared(part, dataParent, session));
   const stores = await listComparedStores(request, served, dataParent);
   const protocol = { ...SUITE_PROTOCOL, seeds: findSeedRule(session, "constant") };
   const all = { ...planRepeats(stores.configurations, protocol, part.seed), leftOut: [] };
@@ -199,7 +202,7 @@ async function compare(
 
 function listClusters(
   { configurations, getName }: ComparedStores,
-  served: ServedStore | undefined,
+  served: ComparedDatabase | undefined,
 ): Map<string, ClusterSettings> {
   const entries = configurations.flatMap(({ settings }) => {
     const { store, cluster } = settings;
@@ -247,7 +250,7 @@ function deriveDefaults({ part, named: benchmarks }: SuiteRequest) {
 function identifyInputs(requested: readonly RunSettings[], benchmarks: readonly string[]) {
   const all = requested.flatMap(({ rival }) => rival?.program ?? []);
   const programs = [...new Map(all.map((each) => [each.argv.join(), each])).values()];
-  const served = requested.filter(({ target }) => target === "store");
+  const served = requested.filter(isDatabase);
   return {
     adapters: hashCode(served.map((settings) => ({ ...settings, benchmarks }))),
     programs: programs.map(({ name, version }) => `${name} ${version}`),

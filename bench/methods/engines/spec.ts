@@ -6,11 +6,11 @@ import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { insertExpiryDeletes } from "../../../workloads/traces/expiries.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { DB_BENCH } from "../../addons/rivals/db-bench/program.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { parseSettingLists, parseVariants } from "../../spec/engine-list.ts";
+import { DB_BENCH } from "../../spec/external-stores.ts";
 import {
   type AcceptedSettings,
   type Field,

@@ -10,13 +10,13 @@ import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/pract
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { redactCommand } from "../../../reports/redaction/commands.ts";
+import { loadDatabases } from "../../addon-stores.ts";
 import {
   checkClaims,
   evaluateExperimentClaims,
   listClaimWarnings,
   nameEngines,
 } from "../../addons/claims/experiment-claims.ts";
-import { listRivalCommands } from "../../addons/rivals/plan.ts";
 import type { Shard } from "../../addons/shards/blocks.ts";
 import { type MergedShards, mergeShards } from "../../addons/shards/merge.ts";
 import {
@@ -63,11 +63,12 @@ import {
   loadEngineCapabilities,
   withFileContext,
 } from "../../spec/experiment-input.ts";
+import { DB_BENCH } from "../../spec/external-stores.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isVirtual } from "../../targets.ts";
+import { isCalculated, isEmbedded, isVirtual } from "../../targets.ts";
 import { removeDeadRuns } from "./leftovers.ts";
 
 const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };
@@ -267,7 +268,8 @@ async function planExperiment(
 ) {
   const { warn } = session;
   // Even a dry run starts each rival, to ask for its name.
-  const rivals = experiment.parts.flatMap(({ settings }) => listRivalCommands(settings));
+  const entries = experiment.parts.flatMap(({ settings }) => settings.rival ?? []);
+  const rivals = entries.map(({ command }) => command).filter((command) => command !== DB_BENCH);
   if (!allowCommands) refuseCommands(file, rivals);
   // The other engines are loaded before a build, so that a mistake in them is reported at once.
   let engines = await loadEngineCapabilities(file, experiment, dataParent);
@@ -298,7 +300,7 @@ async function planExperiment(
   );
   for (const warning of listClaimWarnings(experiment, namedRuns)) warn(warning);
   for (const { cluster } of plan.runs) checkLatency(file, cluster?.latency);
-  if (keep !== undefined && !plan.runs.some(({ target }) => target === "engine")) {
+  if (keep !== undefined && !plan.runs.some(isEmbedded)) {
     const experimentName = file ?? "the experiment";
     throw new UsageError(
       `--keep applies only to target engine, which ${experimentName} does not use; remove --keep`,
@@ -313,11 +315,7 @@ async function checkMachine(
   { warn }: Session,
   dataParent: string,
 ): Promise<void> {
-  for (const { store } of runs) {
-    if (store === undefined) continue;
-    const { checkStore } = await import("../../addons/databases/store-target.ts");
-    await checkStore(store);
-  }
+  for (const { store } of runs) if (store) await (await loadDatabases()).checkStore(store);
   if (runs.some(({ cold }) => cold)) checkColdCacheSupport(dataParent);
   const hasLocalData = runs.some((run) => !isVirtual(run) && !findSharedStore([run]));
   const warning = hasLocalData ? findNetworkWarning(dataParent) : undefined;
@@ -340,24 +338,14 @@ async function openExecutor(
     checkMemoryLimits(plan.runs, createRunExecutor(session, { dataParent })),
   );
   const isResumed = out !== undefined && Journal.isIn(nodeFileSystem, out);
-  if (!isResumed && !session.isDryRun) await probeStores(session, plan);
+  if (!isResumed && !session.isDryRun && plan.runs.some(({ store }) => store?.address)) {
+    await (await loadDatabases()).probeStores(plan.runs, session);
+  }
   const stores = await openKeptStores(session, options.keep);
   if (session.isDryRun) return { execute: createExecutor(session, { dataParent }), source: {} };
   const source = { ...(await options.connect?.(plan)), allowsCommands: allowCommands };
   session.defer(() => source.agents?.close());
   return { execute: createExecutor(session, { dataParent, seed, source, stores }), source };
-}
-
-/**
- * Checks each database and reports where the runs will write. Rejects with StoreError if a database
- * cannot be measured.
- */
-async function probeStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
-  if (!runs.some(({ store }) => store?.address !== undefined)) return;
-  const target = await import("../../addons/databases/store-target.ts");
-  const { describeWriteLocation } = await import("../../addons/databases/store-address.ts");
-  for (const location of await target.probeStores(runs))
-    warn(describeWriteLocation(location, "run-..."));
 }
 
 /** Throws UsageError if there are any external commands. */
@@ -390,9 +378,9 @@ function describeConfig(
   const described = parts.map(({ settings, targets }) => {
     // The target `computed` calculates metrics from a model and runs no store, so most settings do
     // not apply to it.
-    const isComputed = targets.every((target) => target === "computed");
+    const isComputed = targets.every(isCalculated);
     const relevant = Object.entries(settings).filter(([name]) => {
-      return !isComputed || hasEffect(name, "computed");
+      return !isComputed || hasEffect(name, targets[0]!);
     });
     return { ...Object.fromEntries(relevant), target: targets };
   });

@@ -11,6 +11,7 @@ import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/q
 import { formatCount, formatNanoseconds, formatSharePercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { splitSentences } from "../../../reports/text/layout/wrap.ts";
+import { isSimulated } from "../../targets.ts";
 import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { describeP99s, describeShortfalls, formatQuorumName } from "./answer/answer.ts";
 import { explainHowToSet } from "./answer/read-mode.ts";
@@ -27,7 +28,7 @@ export interface FanOutRuns extends Pick<FanOutComparison, "all" | "r"> {
 /** With `--hedge`, and on Cassandra, reads already go to R replicas. */
 export function considersFanOut({ run, cluster, requirements }: Question): boolean {
   // Without CPU costs, a message to a further replica delays nothing.
-  const isFree = run.target === "sim" && cluster.costs === undefined;
+  const isFree = isSimulated(run) && cluster.costs === undefined;
   const isSurveyMode = cluster.fanOut === "all" && cluster.repair === "off";
   return isSurveyMode && !isFree && Object.keys(requirements).length > 0;
 }

@@ -6,6 +6,7 @@ import type { FanOutComparison } from "../../../reports/model/commands/quorum.ts
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
+import { isAttached } from "../../targets.ts";
 import {
   concernsSpeed,
   type QuorumAdvice,
@@ -120,7 +121,7 @@ function describeFailure({ question, survey }: Findings): string | undefined {
   if (failed === undefined) return undefined;
   const { target } = question.run;
   // The engine of a running cluster is unknown.
-  const subject = target === "remote" ? "The cluster" : `The engine ${nameEngine(question)}`;
+  const subject = isAttached(target) ? "The cluster" : `The engine ${nameEngine(question)}`;
   const { engine: _, ...factors } = question.factors;
   const label = formatFactors(factors);
   const setting = formatQuorumName(failed) + (label && ` (${label})`);

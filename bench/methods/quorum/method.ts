@@ -15,12 +15,8 @@ import os from "node:os";
 import { isUnbuiltDriver, loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/commands/quorum.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
-import {
-  CASSANDRA,
-  describeCassandra,
-  inspectCassandra,
-  isCassandraAddress,
-} from "../../addons/databases/cassandra/quorum.ts";
+import type { Databases } from "../../addon-stores.ts";
+import { loadDatabases } from "../../addon-stores.ts";
 import { findDurabilityProblem } from "../../plan/engine-limits.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -36,9 +32,11 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import type { Spec } from "../../spec/fields.ts";
+import { isCassandraAddress } from "../../spec/store-addresses.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isAttached, isDatabase, isSimulated, startsNodeProcesses } from "../../targets.ts";
 import { describeSharedCores } from "./answer/confirm.ts";
 import { createDocument } from "./answer/document.ts";
 import { summarizeAnswers } from "./answer/result.ts";
@@ -63,7 +61,7 @@ export interface QuorumOptions {
   /** The credentials of `--tls`, for a running cluster. */
   readonly source?: LoadSource | undefined;
   /** Replaces the connection to a server, in tests. */
-  readonly inspectCassandra?: typeof inspectCassandra;
+  readonly inspectCassandra?: Databases["inspectCassandra"];
 }
 
 export interface QuorumDetails {
@@ -77,21 +75,23 @@ export interface QuorumDetails {
 
 export async function prepareQuorum(
   spec: Spec,
-  { dir, outputFlags, source, inspectCassandra: inspect = inspectCassandra }: QuorumOptions,
+  { dir, outputFlags, source, inspectCassandra }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
   spec = withDefaultCosts(withEngineGroups(spec, "engine"), session);
   const given = completeSpec(spec);
-  const cassandra = isCassandraAddress(given.target)
-    ? await inspect(given.target, session.isDryRun)
-    : undefined;
-  const values = cassandra
-    ? { ...given, ...describeCassandra(cassandra), ...spec, target: redactPasswords(given.target) }
+  const databases = isCassandraAddress(given.target) ? await loadDatabases() : undefined;
+  const inspect = databases && (inspectCassandra ?? databases.inspectCassandra);
+  const cassandra = await inspect?.(given.target, session.isDryRun);
+  const fields = cassandra && databases!.describeCassandra(cassandra);
+  const values = fields
+    ? { ...given, ...fields, ...spec, target: redactPasswords(given.target) }
     : given;
-  const questions = await parseQuestions(values, cassandra);
+  const redirect = cassandra && ((run: PlannedRun) => databases!.planOnCassandra(run, cassandra));
+  const questions = await parseQuestions(values, redirect);
   const representativeRuns = questions.map(({ run }) => run);
   const { seed, target, cold } = representativeRuns[0]!;
-  if (source !== undefined && target !== "remote") {
+  if (source !== undefined && !isAttached(target)) {
     throw new UsageError(
       `--tls is for a running cluster, but the target is ${target}; add --target HOST:PORT`,
     );
@@ -99,10 +99,10 @@ export async function prepareQuorum(
   await session.allowMemoryLimits(representativeRuns);
   await checkRealRun(session, () => checkResumableFolder(session.out));
   // A simulation has no data on disk.
-  const dataParent = target === "sim" ? process.cwd() : checkDataFolder(session, undefined, dir);
+  const dataParent = isSimulated(target) ? process.cwd() : checkDataFolder(session, undefined, dir);
   if (cold) checkColdCacheSupport(dataParent);
-  if (target !== "sim" && !cassandra) await checkEngines(representativeRuns, session);
-  await checkEngineSettings(representativeRuns, target === "sim" ? os.tmpdir() : dataParent);
+  if (!isSimulated(target) && !cassandra) await checkEngines(representativeRuns, session);
+  await checkEngineSettings(representativeRuns, isSimulated(target) ? os.tmpdir() : dataParent);
   for (const line of listWarnings(values, questions)) session.warn(line);
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = recordSpec(spec, questions);
@@ -112,7 +112,7 @@ export async function prepareQuorum(
     dataParent,
     spec: recorded,
     engines: representativeRuns,
-    externalStores: cassandra ? [{ name: CASSANDRA, version: cassandra.version }] : [],
+    externalStores: cassandra ? [{ name: values.engine, version: cassandra.version }] : [],
     withCode: values.withCode,
     plan: {
       runs: planned.flatMap(({ sweep }) => sweep.runs).map((run, index) => ({ ...run, index })),
@@ -180,8 +180,8 @@ function recordSpec(spec: Spec, questions: readonly Question[]) {
       // Its default is not recorded, because a journal resumes only with an equal spec.
       durability: undefined,
       // Only simulated runs have a latency model.
-      ...(target !== "sim" && { latency: undefined }),
-      ...(target === "store" && { engine: undefined, n: undefined, conflicts: undefined }),
+      ...(!isSimulated(target) && { latency: undefined }),
+      ...(isDatabase(target) && { engine: undefined, n: undefined, conflicts: undefined }),
       ...(spec.time && { operations: undefined }),
       ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
     },
@@ -239,12 +239,12 @@ function listWarnings({ staleness, target }: QuorumValues, questions: readonly Q
   const hasSettings = questions.some(({ run }) => Object.keys(run.engineSettings).length > 0);
   return new Set([
     ...questions.flatMap(({ source }) => source.warnings),
-    ...(target === "sim" && hasSettings
+    ...(isSimulated(target) && hasSettings
       ? ["simulated CPU times ignore an engine's settings; to compare them, use --target processes"]
       : []),
     ...(Number(staleness) === 1
       ? [`--staleness ${staleness} means 100 % of the reads; write 1%, or 100%`]
       : []),
-    ...(target === "processes" && shared ? [`${shared}, so more nodes add no capacity`] : []),
+    ...(startsNodeProcesses(target) && shared ? [`${shared}, so more nodes add no capacity`] : []),
   ]);
 }

@@ -5,11 +5,6 @@ import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
-import {
-  type CassandraCluster,
-  isCassandraAddress,
-  planOnCassandra,
-} from "../../addons/databases/cassandra/quorum.ts";
 import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -29,15 +24,17 @@ import {
   parseTimeIn,
   parseValues,
 } from "../../spec/numbers.ts";
+import { isCassandraAddress } from "../../spec/store-addresses.ts";
 import { findWorkloadKind, type WorkloadSource } from "../../spec/workload-source.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { type MeasuredCluster, sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { TraceCache } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { isSimulated } from "../../targets.ts";
 import type { QuorumRequirements } from "./advice.ts";
 import { assignCosts } from "./costs.ts";
 import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
-import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { OWN_CLUSTERS, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 import { planWorkload } from "./workload.ts";
 
 const REPLICAS_MAX = 9;
@@ -47,7 +44,6 @@ const COMBINATIONS_MAX = 256;
 /** The range of `cluster.wan` in an experiment file, in milliseconds. */
 const WAN_RANGE = { min: 0, max: 60_000 };
 const CONFLICTS: readonly ConflictMode[] = ["lww", "dvv", "vector-clock"];
-const TARGETS = ["sim", "process", "processes"] as const;
 const ADDRESS = /^[^\s/,]+:\d+$/;
 
 /** The consistency levels that the user gave, weakest first. An absent list means all levels. */
@@ -77,28 +73,30 @@ export interface Question {
   readonly clientsNeeded: number | undefined;
 }
 
-/** Returns one question for each combination of field values. Rejects with UsageError. */
+/**
+ * Returns one question for each combination of field values. Rejects with UsageError.
+ *
+ * @param redirect adapts each run to a database that has the same replicas
+ */
 export async function parseQuestions(
   values: QuorumValues,
-  cassandra?: CassandraCluster,
+  redirect = (run: PlannedRun) => run,
 ): Promise<Question[]> {
   const combinations = combineFlags(values, isList, COMBINATIONS_MAX);
   const repeats = parseCount("--repeat", values.repeat ?? "1", { min: 1, max: REPEATS_MAX });
   const traces = new TraceCache();
   const variants = parseList("--engine", values.engine).map(parseUnlabelledVariant);
   const engines = [...new Set(variants.map(({ engine }) => engine))];
-  const costs =
-    values.target === "sim" ? await assignCosts(values.costs ?? "auto", engines) : undefined;
+  const costs = isSimulated(values)
+    ? await assignCosts(values.costs ?? "auto", engines)
+    : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
   const parsing = combinations.map(async ({ flags }) => {
     const { engine } = parseUnlabelledVariant(flags.engine);
     const values = { ...flags, ...(costs && { costs: costs.get(engine)! }) };
     const planned = await planCombination(values, traces);
-    const planRun = (quorum: Quorum) => {
-      const run = markVersion(planned.planRun(quorum), engines);
-      return cassandra === undefined ? run : planOnCassandra(run, cassandra);
-    };
+    const planRun = (quorum: Quorum) => redirect(markVersion(planned.planRun(quorum), engines));
     const run = planRun(R1_W1);
     const cluster = run.cluster!;
     const levels = parseLevels(values, cluster);
@@ -223,7 +221,7 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
       // without repair. Such a read cannot be hedged.
       fanOut: values.hedge === undefined ? "all" : "r",
       repair: values.repair === undefined ? "off" : part.consistency[0]!.repair[0]!,
-      ...(target === "sim" && { latency: values.latency }),
+      ...(isSimulated(target) && { latency: values.latency }),
       ...(costs !== "none" && { costs }),
       ...(slow > 1 && { slow }),
       ...(part.consistency[0]!.hedge?.[0] && { hedge: true }),
@@ -262,10 +260,9 @@ function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "add
   if (isCassandraAddress(target)) return { target: "store" };
   const addresses = target.split(",").map((part) => part.trim());
   if (addresses.every((part) => ADDRESS.test(part))) return { target: "remote", addresses };
-  const name = TARGETS.find((candidate) => candidate === target);
-  if (name !== undefined) return { target: name };
+  if (OWN_CLUSTERS.includes(target)) return { target };
   throw new UsageError(
-    `--target must be ${TARGETS.join(", ")}, node addresses (HOST:PORT,...) or ` +
+    `--target must be ${OWN_CLUSTERS.join(", ")}, node addresses (HOST:PORT,...) or ` +
       `cassandra://HOST:PORT, got "${redactPasswords(target)}"`,
   );
 }

@@ -7,6 +7,7 @@ import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generato
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { TargetKind } from "../../targets.ts";
+import { isSimulated } from "../../targets.ts";
 
 export const DEFAULT_CLIENTS = 64;
 export const DEFAULT_OPERATIONS = 20_000;
@@ -22,7 +23,7 @@ const REAL_RUN_MS_MIN = 5000;
 /** @param expectedMs the highest p99 limit, or the longest round trip if that is longer */
 export function computeRateDefaults(ratePerSec: number, expectedMs: number, target: TargetKind) {
   const horizonMs = Math.min(HORIZON_MS_MAX, Math.max(HORIZON_MS_MIN, 2 * expectedMs));
-  const runMs = Math.max(HORIZONS_PER_RUN * horizonMs, target === "sim" ? 0 : REAL_RUN_MS_MIN);
+  const runMs = Math.max(HORIZONS_PER_RUN * horizonMs, isSimulated(target) ? 0 : REAL_RUN_MS_MIN);
   const countDue = (ms: number) => Math.ceil((ratePerSec * ms) / 1000);
   return {
     clients: Math.min(CLIENTS_MAX, Math.max(DEFAULT_CLIENTS, countDue(horizonMs))),

@@ -3,6 +3,7 @@
 import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
 import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { ModelError } from "../../../reports/model/cost-profile.ts";
+import { isSimulated } from "../../targets.ts";
 import { type CheckedQuorum, getP99LimitNs, getRecommendedValues, isUndecided } from "./advice.ts";
 import type { Question } from "./questions.ts";
 
@@ -14,12 +15,12 @@ const NO_ERROR: ModelError = { throughput: 0, p50: 0, p99: 0 };
 const GROWING_QUEUE_NS_MAX = 250e6;
 
 export function getError({ costProfile }: QuorumRow, { run }: Pick<Question, "run">): ModelError {
-  if (run.target !== "sim") return SINGLE_RUN_ERROR;
+  if (!isSimulated(run)) return SINGLE_RUN_ERROR;
   return costProfile === undefined ? NO_ERROR : getModelError(costProfile);
 }
 
 export function nameError({ run, repeats }: Pick<Question, "run" | "repeats">): string {
-  if (run.target === "sim") return "the model's error";
+  if (isSimulated(run)) return "the model's error";
   return repeats > 1 ? "the assumed noise" : "the noise of a single run";
 }
 

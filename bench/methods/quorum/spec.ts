@@ -1,10 +1,22 @@
 // Declares the fields of `quorum`, and rejects invalid combinations of them.
 
-import { checkCassandraSpec, isCassandraAddress } from "../../addons/databases/cassandra/quorum.ts";
 import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
+import { isCassandraAddress } from "../../spec/store-addresses.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
+import {
+  hasSeparateNodes,
+  isInProcess,
+  isSimulated,
+  listTargets,
+  startsRealNodes,
+} from "../../targets.ts";
 import { DEFAULT_CLIENTS, DEFAULT_OPERATIONS } from "./rate.ts";
+
+/** The clusters that ringbench starts, which `--target` selects by name. */
+export const OWN_CLUSTERS = listTargets(
+  ({ store, place }) => store === "cluster" && place !== "elsewhere",
+);
 
 const LIST = { isList: true } as const;
 
@@ -38,7 +50,7 @@ export const QUORUM_FIELDS = new SpecFields(
       flag: "--target <target>",
       text: "sim (virtual time), process, processes, HOST:PORT,..., or cassandra://HOST:PORT",
       default: "sim",
-      choices: ["sim", "process", "processes"],
+      choices: OWN_CLUSTERS,
     },
     {
       flag: "--latency <name|file>",
@@ -151,18 +163,18 @@ export function completeSpec(given: Spec): QuorumValues {
       "--wan sets the latency between data centres and requires --dc, such as --dc eu:3,us:3",
     );
   }
-  if (target === "process" && dc !== undefined) {
+  if (isInProcess(target) && dc !== undefined) {
     throw new UsageError(
       "--target process supports only one data centre; use --target sim or processes with --dc",
     );
   }
-  if (target !== "sim" && target !== "processes" && wan !== undefined) {
+  if (!hasSeparateNodes(target) && wan !== undefined) {
     throw new UsageError(
       `--wan is not supported on target ${target}; use --target sim or processes, or start the ` +
         "cluster with `cluster up --wan`",
     );
   }
-  if (target !== "sim" && spec.latency !== undefined) {
+  if (!isSimulated(target) && spec.latency !== undefined) {
     throw new UsageError(
       `--latency is not supported on target ${target}, which has real latencies; use --target sim`,
     );
@@ -174,8 +186,18 @@ export function completeSpec(given: Spec): QuorumValues {
   return values;
 }
 
+/** The fields that describe our own nodes. */
+const OWN_NODE_FIELDS =
+  "engine nodes n dc wan latency conflicts slow hedge repair costs memory durability";
+
+function checkCassandraSpec(spec: Spec): void {
+  const name = OWN_NODE_FIELDS.split(" ").find((each) => spec[each] !== undefined);
+  if (name !== undefined)
+    throw new UsageError(`--${name} describes ringbench's own nodes, not Cassandra's; remove it`);
+}
+
 function checkTime(spec: Spec, target: string): void {
-  if (target !== "process" && target !== "processes")
+  if (!startsRealNodes(target))
     throw new UsageError("--time requires --target process or processes; or use --operations");
   const other = (spec.operations && "--operations") || (spec.rate && "--rate");
   if (other) throw new UsageError(`--time cannot be combined with ${other}; remove one of them`);

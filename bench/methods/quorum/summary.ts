@@ -24,6 +24,7 @@ import {
   type MeasuredCluster,
   quorumsAlwaysOverlap,
 } from "../../stores/cluster/measured-cluster.ts";
+import { isAttached } from "../../targets.ts";
 import { DEFAULT_OPERATIONS, HORIZON_MS_MIN } from "./rate.ts";
 
 const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
@@ -129,7 +130,7 @@ function computeRunGuarantees(
 ): Guarantees {
   const { n, conflicts, sloppy = false } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
-  const usesPlannedReplicas = target !== "remote" && cluster!.replicas === undefined;
+  const usesPlannedReplicas = !isAttached(target) && cluster!.replicas === undefined;
   const replicas =
     cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
   return computeGuarantees(replicas, planned!, sloppy, conflicts === "linearizable");

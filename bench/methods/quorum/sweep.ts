@@ -16,6 +16,7 @@ import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { isUnplannedExit } from "../../system/store-error.ts";
+import { isSimulated, startsNodeProcesses } from "../../targets.ts";
 
 export interface SweepOutcome {
   /** For each run, by its index, the rows of those repeats that produced one. */
@@ -65,7 +66,7 @@ async function measureSweeps(
   options: SweepOptions,
 ): Promise<SweepOutcome[]> {
   const first = sweeps[0]!.runs[0]!;
-  const dataParent = options.dataParent ?? (first.target === "sim" ? "" : checkDataFolder(session));
+  const dataParent = options.dataParent ?? (isSimulated(first) ? "" : checkDataFolder(session));
   const execute = createExecutor(session, { dataParent, source: options.source });
   const onFailure = (error: unknown): never => {
     // The clusters that alternate with the damaged one would otherwise run to their end.
@@ -164,7 +165,7 @@ const NODE_BYTES = 128 * 2 ** 20;
  */
 function estimateClusterDemand({ runs, rounds }: PlannedTrial): Demand | undefined {
   const { target, cluster, workload, repeat, cacheBytes, memoryBytes } = runs[0]!;
-  if (rounds === undefined || target !== "processes") return undefined;
+  if (rounds === undefined || !startsNodeProcesses(target)) return undefined;
   const nodes = sumCentreCounts(cluster!.nodes);
   const dataBytes = sumCentreCounts(cluster!.replicas) * workload.records * workload.valueBytes;
   const bytes = memoryBytes ? nodes * memoryBytes : nodes * NODE_BYTES + dataBytes + cacheBytes;

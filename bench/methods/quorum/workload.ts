@@ -17,6 +17,7 @@ import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
 import type { TargetKind } from "../../targets.ts";
+import { isDatabase } from "../../targets.ts";
 import { computeRateDefaults } from "./rate.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 
@@ -88,7 +89,7 @@ async function planWithDefaults(
   const planned = { ...baseRun, target };
   const refusal = findAccessProblem(planned, sample, { atomicBatch: false }, "a cluster");
   if (refusal !== undefined) throw new UsageError(refusal.reason);
-  if (target === "store" && sample.kinds.includes(OperationKind.scan))
+  if (isDatabase(target) && sample.kinds.includes(OperationKind.scan))
     throw new UsageError(`Cassandra cannot scan keys in order, which ${given} requires`);
   const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;
   const notes = source.kind === "trace" ? insertExpiryDeletes(traces.open(given)).notes : [];

@@ -15,6 +15,7 @@ import type { PlannedRun } from "../../plan/planned-run.ts";
 import { loadTraceReaders } from "../../system/input/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
+import { isEmbedded } from "../../targets.ts";
 
 /** Keys of a workload without a chosen length are shorter than any case about long keys. */
 const USUAL_KEY_BYTES = 32;
@@ -46,7 +47,7 @@ export function describeUsage(
 ): CallUsage {
   const calls = storeCalls ? STEP_CALLS.filter((call) => storeCalls[call] > 0) : [];
   const hasThreads = (run.cores ?? 1) > 1 || (run.clients > 1 && isDriverEngine(run.engine));
-  const ofTarget = run.target === "engine" ? (hasThreads ? ["share" as const] : []) : NODE_CALLS;
+  const ofTarget = isEmbedded(run) ? (hasThreads ? ["share" as const] : []) : NODE_CALLS;
   const writer = run.workload.dbBench?.writer === undefined ? [] : [OperationKind.update];
   const kinds = run.isLoad ? [OperationKind.insert] : [...workload.kinds, ...writer];
   const sizes = {

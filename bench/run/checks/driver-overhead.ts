@@ -11,6 +11,7 @@ import { askDriver } from "../../measure/driver-probe.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
+import { isEmbedded } from "../../targets.ts";
 import type { Check } from "./check.ts";
 import { computeRowOverhead, type LoopCosts } from "./row-overhead.ts";
 
@@ -31,7 +32,7 @@ const CACHE_BYTES = 512 * 2 ** 20;
 export const DRIVER_OVERHEAD: Check<OverheadOutcome> = {
   // The overhead depends on the configuration, which decides whether a call waits for a thread.
   identify(run) {
-    if (run.target !== "engine" || !hasWorkloadFile(run)) return undefined;
+    if (!isEmbedded(run) || !hasWorkloadFile(run)) return undefined;
     return [run.engine, run.engineSettings, chooseDurability(run), limitValueBytes(run)];
   },
 

@@ -21,6 +21,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { listOmittedChecks, type RowCheck } from "../../../reports/model/row/checks.ts";
 import { countRowOperations } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isEmbedded, isSimulated, startsNodeProcesses } from "../../targets.ts";
 import type { Ending } from "../run-observer.ts";
 import { promisesWrites } from "../verify/crash-check.ts";
 import { type CaseResult, listCases, runCases } from "./case-runs.ts";
@@ -76,9 +77,9 @@ export const DURABILITY_CHECK: Check<Finding> = {
 
   after(measured, { run, finding }) {
     if (finding === undefined) return measured;
-    const { check, isSimulated } = finding.engine;
+    const { check } = finding.engine;
     const row = addEngineCheck(measured, { id: hashEngine(run), ...check });
-    const isCounted = isSimulated && run.target === "engine" && !hasOwnErrors(row);
+    const isCounted = finding.engine.isSimulated && isEmbedded(run) && !hasOwnErrors(row);
     const missing = isCounted && findMissingSyncs(row, run);
     if (!missing) return row;
     const durability = selectWorse(row.checks!.durability!, missing);
@@ -93,7 +94,7 @@ async function checkLevel(run: PlannedRun, context: CheckContext): Promise<Engin
     worsen(verdict, check, run, context);
     return verdict;
   });
-  const hasOwnKill = context.origin === "own" && run.target === "engine" && engine.isSimulated;
+  const hasOwnKill = context.origin === "own" && isEmbedded(run) && engine.isSimulated;
   if (!hasOwnKill && engine.check.verdict !== "failed" && promisesWrites(run, "kill"))
     worsen(engine, (await checkSmallStore(run, "kill", context)).check, run, context);
   return engine;
@@ -112,7 +113,7 @@ function isDue(ending: Ending, run: PlannedRun, finding: Finding | undefined): b
   if (finding === undefined || finding.ended.has(ending) || !canEnd(run, ending)) return false;
   const { verdict } = finding.engine.check;
   // The syncs that a trace of the engine alone could not see would seem to be missing in nodes.
-  return run.target === "processes" ? verdict === "passed" : verdict !== "failed";
+  return startsNodeProcesses(run) ? verdict === "passed" : verdict !== "failed";
 }
 
 /**
@@ -121,7 +122,7 @@ function isDue(ending: Ending, run: PlannedRun, finding: Finding | undefined): b
  */
 function canEnd(run: PlannedRun, ending: Ending): boolean {
   const { target, faults, explain, isAged } = run;
-  const isPossible = ending === "kill" ? target !== "sim" : target === "engine" && !isAged;
+  const isPossible = ending === "kill" ? !isSimulated(target) : isEmbedded(target) && !isAged;
   return isPossible && promisesWrites(run, ending) && faults.length === 0 && explain === undefined;
 }
 

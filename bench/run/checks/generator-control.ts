@@ -8,6 +8,7 @@ import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generato
 import type { Row } from "../../../reports/model/result.ts";
 import { isLatenessSignificant } from "../../measure/loops/lateness.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isEmbedded } from "../../targets.ts";
 import { type Check, type RowContext, toControlRun } from "./check.ts";
 
 /** A constant load shows the generator's lateness within this time. */
@@ -17,7 +18,7 @@ export const GENERATOR_CONTROL: Check = { after: chargeOwnDelays };
 
 /** Returns the row with the lateness of a control as the generator's, if the generator was late. */
 async function chargeOwnDelays(row: Row, { run, trial, runAside }: RowContext<unknown>) {
-  const hasControl = run.target === "engine" && run.engine !== "null" && !row.partial;
+  const hasControl = isEmbedded(run) && run.engine !== "null" && !row.partial;
   if (row.loop.kind !== "open" || !hasControl || !isGeneratorLate(row)) return row;
   const rehearsal = (trial.rehearsal ?? []).map(planControl);
   const control = await runAside({ runs: [planControl(run)], rehearsal }).catch(() => undefined);

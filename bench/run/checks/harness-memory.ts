@@ -9,6 +9,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import { pickAccess } from "../../plan/access.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { readGateOrder } from "../../system/gate-link.ts";
+import { isEmbedded, startsProcesses } from "../../targets.ts";
 import { toPlainReads } from "../memory-limits.ts";
 import { type Check, type CheckContext, toControlRun } from "./check.ts";
 
@@ -33,8 +34,7 @@ export const HARNESS_MEMORY: Check<{ readonly costs?: Row["costs"] }> = {
 
   after(row, { run, finding }) {
     const { costs } = row;
-    const hasOwnProcesses = run.target === "processes" || run.target === "store";
-    const harness = hasOwnProcesses ? { cpuNs: 0 } : finding?.costs;
+    const harness = startsProcesses(run) ? { cpuNs: 0 } : finding?.costs;
     if (costs?.peakAnonymousBytes === undefined || !harness) return row;
     const subtract = (name: `peak${"Anonymous" | "Native" | "Shared"}Bytes`) => {
       return Math.max(0, (costs[name] ?? 0) - (harness[name] ?? 0));
@@ -52,7 +52,7 @@ function identify(run: PlannedRun) {
   const { target, rival, engine, workload, cores, offer } = run;
   // Only Linux reports the memory, and a gate compares that of the whole process.
   const isWanted = process.platform === "linux" && readGateOrder() === undefined;
-  if (!isWanted || target !== "engine" || rival || engine === "null") return undefined;
+  if (!isWanted || !isEmbedded(target) || rival || engine === "null") return undefined;
   const { name, records, valueBytes, trace } = workload;
   const load = [countControlClients(run), cores, offer.kind];
   return [name, records, valueBytes, trace, pickAccess(workload), ...load];

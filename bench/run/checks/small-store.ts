@@ -6,6 +6,7 @@ import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { SharedCoreWorkload } from "../../measure/shared-workload.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isEmbedded } from "../../targets.ts";
 import type { Ending, RunObserver } from "../run-observer.ts";
 import { countContinuedClients } from "../verify/continue-run.ts";
 import { buildWorkload, mayWrite } from "./call-usage.ts";
@@ -63,8 +64,8 @@ function shrinkRun(run: PlannedRun): PlannedRun {
   return {
     ...{ index, repeat, seed, engine, engineSettings, durability, cacheBytes },
     target: "engine",
-    clients: target === "engine" ? countContinuedClients(run) : NODE_CLIENTS,
-    ...(target === "engine" && run.cores !== undefined && { cores: run.cores }),
+    clients: isEmbedded(target) ? countContinuedClients(run) : NODE_CLIENTS,
+    ...(isEmbedded(target) && run.cores !== undefined && { cores: run.cores }),
     offer: { kind: "closed" },
     faults: [],
     finds: isEmpty ? "empty" : "filled",

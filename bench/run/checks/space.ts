@@ -8,6 +8,7 @@
 import { isBuiltInEngine, loadEngine } from "../../../engines/registry.ts";
 import type { Unreclaimed } from "../../../reports/model/row/unreclaimed.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isEmbedded } from "../../targets.ts";
 import { markUnreclaimed } from "../verify/space-check.ts";
 import { buildWorkload, mayWrite } from "./call-usage.ts";
 import type { Check } from "./check.ts";
@@ -33,7 +34,7 @@ export const SPACE_CHECK: Check<{ readonly unreclaimed?: Unreclaimed | undefined
   identify({ target, rival, engine, engineSettings }) {
     // Our engines and drivers compact with their defaults.
     const isSound = isBuiltInEngine(engine) && Object.keys(engineSettings).length === 0;
-    return target !== "engine" || rival || isSound ? undefined : [engine, engineSettings];
+    return !isEmbedded(target) || rival || isSound ? undefined : [engine, engineSettings];
   },
 
   async before(run, { origin, runAside }) {

@@ -5,11 +5,12 @@ import { HIDDEN } from "../../../reports/redaction/names.ts";
 import { replaceSecrets } from "../../../reports/redaction/secrets.ts";
 import { pickAccess } from "../../plan/access.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
+import { isCalculated, isEmbedded } from "../../targets.ts";
 import { isExternal } from "../measurement/run-row.ts";
 
 /** Nodes group the writes of their clients, whatever their number is. */
 export function getWriteGrouping({ clients, target }: PlannedRun): "one" | "tick" {
-  return clients > 1 || target !== "engine" ? "tick" : "one";
+  return clients > 1 || !isEmbedded(target) ? "tick" : "one";
 }
 
 export function identifyEngine(run: PlannedRun): unknown[] {
@@ -28,7 +29,7 @@ export function hashEngine(run: PlannedRun): string {
 
 /** Returns undefined unless the run measures a user's engine, alone or in nodes. */
 export function identifyWorkload(run: PlannedRun): unknown[] | undefined {
-  if (run.target === "computed" || run.rival || !isExternal(run)) return undefined;
+  if (isCalculated(run) || run.rival || !isExternal(run)) return undefined;
   const { name, records, valueBytes, properties, trace } = run.workload;
   const settings = [name, records, valueBytes, properties, trace, pickAccess(run.workload)];
   return [...identifyEngine(run), run.target, run.clients, run.cores, run.isLoad, ...settings];

@@ -5,10 +5,11 @@
 import { removeAdapterRevision } from "../../../engines/native/package.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { loadDatabases } from "../../addon-stores.ts";
 import { isLocallyOpened } from "../../plan/engine-defaults.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { StoreError } from "../../system/store-error.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isCalculated } from "../../targets.ts";
 import type { Benchmark, Session, StoreVersion } from "../benchmark.ts";
 import type { Journal } from "./journal.ts";
 
@@ -69,7 +70,7 @@ async function listEngineChanges(recorded: readonly RecordedRun[]): Promise<Vers
   const changes: VersionChange[] = [];
   const measured = recorded.filter(({ row }) => (row.failure ?? row.skipped) === undefined);
   const local = measured.filter(({ run, row }) => {
-    return isLocallyOpened(run) && run.target !== "computed" && !hasStandIn(row);
+    return isLocallyOpened(run) && !isCalculated(run) && !hasStandIn(row);
   });
   for (const [name, own] of Map.groupBy(local, ({ run }) => run.engine)) {
     const engine = await loadEngine(name);
@@ -89,42 +90,12 @@ async function findDatabaseChange(
   const byStore = Map.groupBy(recorded, ({ run: { store } }) => store?.address ?? store?.start);
   for (const [store, own] of byStore) {
     if (store === undefined) continue;
-    const version = await readDatabaseVersion(store, own[0]!.run, dataParent, session);
+    const { readVersion } = await loadDatabases();
+    const version = await readVersion(store, own[0]!.run.durability, dataParent, session);
     const other = own.find(({ row }) => row.engineVersion !== (version ?? row.engineVersion));
     if (other !== undefined) return { row: other.row, name: other.run.engine, version: version! };
   }
   return undefined;
-}
-
-/**
- * Returns undefined if the database is unavailable, since a finished experiment can be reported
- * without it.
- *
- * @param store an address, or the name of a database to start
- */
-async function readDatabaseVersion(
-  store: string,
-  { durability }: PlannedRun,
-  dataParent: string,
-  session: Session,
-): Promise<string | undefined> {
-  // These modules are slow to load, and most experiments have no database.
-  const { StartedServers } = await import("../../addons/databases/started-servers.ts");
-  const { connectSingleClient } = await import("../../addons/databases/store-address.ts");
-  const { createSpaceName } = await import("../../addons/databases/served-store.ts");
-  const servers = new StartedServers(session, dataParent);
-  try {
-    const address = await servers.resolveAddress(store, durability);
-    const connected = await connectSingleClient(address, {}, createSpaceName());
-    await connected.store.close();
-    return connected.store.version;
-  } catch (error) {
-    if (!(error instanceof StoreError)) throw error;
-    session.warn(`reusing the runs of a database without checking its version: ${error.message}`);
-    return undefined;
-  } finally {
-    await servers.close();
-  }
 }
 
 /** A journal with a spec has no planned runs, but each row's name begins with that of its store. */

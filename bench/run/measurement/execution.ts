@@ -39,6 +39,7 @@ import { EVENTS_MAX, HistoryLog } from "../../staleness/history-log.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { formatProgressName } from "../../targets/row-names.ts";
 import { openTimed, type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
+import { isDatabase, isEmbedded, isSimulated } from "../../targets.ts";
 import type { RunObserver, StoreActivity } from "../run-observer.ts";
 import { evictFromPageCache } from "../stores/cold.ts";
 import { markRunStarted, markStoreLoaded } from "../stores/store-state.ts";
@@ -80,7 +81,7 @@ export function createStoreState(
   const check = new WorkCheck(target, first, kept);
   const activity = { ...changes, openMs: 0 };
   const live = new LiveData(check.sample, activity);
-  const space = new SpaceCheck(first.target === "engine" ? target.dir : undefined);
+  const space = new SpaceCheck(isEmbedded(first) ? target.dir : undefined);
   return { activity, kept, check, live, space };
 }
 
@@ -153,7 +154,7 @@ export class Execution {
    */
   get #records(): string {
     const { dataSet, kinds } = this.#workload;
-    const isIndexed = this.#run.target === "store" && kinds.includes(OperationKind.scan);
+    const isIndexed = isDatabase(this.#run) && kinds.includes(OperationKind.scan);
     return isIndexed ? `${dataSet} in order` : dataSet;
   }
 
@@ -249,7 +250,7 @@ export class Execution {
     // The workload of an aged store also counts the records that earlier trials have inserted.
     live.begin(finds === "empty" ? 0 : isAged ? planned.records : workload.recordCount);
     const { dir } = this.#target;
-    if (target !== "engine" || dir === undefined) return undefined;
+    if (!isEmbedded(target) || dir === undefined) return undefined;
     this.#costs = new EngineCosts({ dir, store, workload, live });
     if (this.#observer.watch) this.#observer.watch.disk = this.#costs.disk;
     return this.#costs;
@@ -379,10 +380,10 @@ export class Execution {
     const { target } = this.#run;
     // Load servers with many clients: they batch concurrent writes, whereas a single client would
     // wait for each write.
-    const clients = Math.max(this.#run.clients, target === "store" ? LOADING_CLIENTS : 0);
+    const clients = Math.max(this.#run.clients, isDatabase(target) ? LOADING_CLIENTS : 0);
     const phase = this.#createPhaseOptions(store);
     // Load engines in batches, so that their files do not depend on the number of measured clients.
-    if (target === "engine" && !hasWorkloadFile(this.#run)) {
+    if (isEmbedded(target) && !hasWorkloadFile(this.#run)) {
       this.#storeState.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
       return;
     }
@@ -392,7 +393,7 @@ export class Execution {
       operations: 0,
       warmupOperations: 0,
       latency: false,
-      clients: target === "engine" ? 1 : Math.min(LOADING_CLIENTS_MAX, clients),
+      clients: isEmbedded(target) ? 1 : Math.min(LOADING_CLIENTS_MAX, clients),
       offer: { kind: "closed" },
       insertRetry: { limit: 3, delayNs: () => 1e8, keepGoing: false },
     });
@@ -462,7 +463,7 @@ export class Execution {
     const { signal, progress, watch } = this.#observer;
     const { clock, timer } = this.#target;
     const { kinds } = this.#workload;
-    const withoutCosts = this.#run.target === "sim" && this.#run.cluster?.costs === undefined;
+    const withoutCosts = isSimulated(this.#run) && this.#run.cluster?.costs === undefined;
     return {
       engine: store,
       workload: this.#workload,

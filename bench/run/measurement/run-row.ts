@@ -21,7 +21,7 @@ import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import type { PlannedRun, RecordChanges } from "../../plan/planned-run.ts";
 import { toRowFaults } from "../../targets/command-faults.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
-import { isVirtual } from "../../targets.ts";
+import { isEmbedded, isForeign, isSimulated, isVirtual } from "../../targets.ts";
 import { describeEngineCalls } from "./engine-calls.ts";
 import { hasOneClient, listFoundKeyNotes } from "./shapes.ts";
 
@@ -100,12 +100,12 @@ export function buildRunRow(
     outcome,
   );
   const full = {
-    ...(target === "engine" ? describeEngineCalls(row, run) : row),
+    ...(isEmbedded(target) ? describeEngineCalls(row, run) : row),
     ...(isEndedByTime(run, row) && { endedByTime: true }),
     target,
     engineSettings,
     ...(!isVirtual(run) && stampMeasuredAt()),
-    ...(target === "sim" && run.cluster!.costs === undefined && { withoutCosts: true }),
+    ...(isSimulated(target) && run.cluster!.costs === undefined && { withoutCosts: true }),
     ...(isExternal(run) && { external: true }),
     ...(context.isCold && { cold: true }),
     ...(memoryBytes !== undefined && { memoryBytes }),
@@ -125,7 +125,7 @@ export function buildRunRow(
 
 function listFaultNotes({ target, faults }: RowContext["run"], outcome: MeasuredOutcome): string[] {
   const notes: string[] = [];
-  if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
+  if (!isSimulated(target) && faults.some(({ kind }) => kind === "partition")) {
     const reason =
       "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
     notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
@@ -222,7 +222,7 @@ function getDataBytes({ loadedBytes, activity }: RowContext["storeState"]): Pick
  * does, whatever the run's default engine is.
  */
 export function isExternal({ target, engine }: PlannedRun): boolean {
-  return target !== "store" && target !== "remote" && !isBuiltInEngine(engine);
+  return !isForeign(target) && !isBuiltInEngine(engine);
 }
 
 /**
@@ -233,5 +233,5 @@ export function isExternal({ target, engine }: PlannedRun): boolean {
 function isCheckOmitted({ run, target }: RowContext): boolean {
   // The `ycsb` command, whose workloads have `core`, does not check a running store in any case.
   const isCheckWanted = run.isJudged !== false && run.workload.core === undefined;
-  return isCheckWanted && run.target !== "engine" && target.measure !== undefined;
+  return isCheckWanted && !isEmbedded(run) && target.measure !== undefined;
 }

@@ -13,6 +13,7 @@ import { findExistingAncestor } from "../../system/data-dir.ts";
 import { measureDiskUsage, ZFS_TYPE } from "../../system/data-files.ts";
 import { readJobMemory } from "../../system/process/job-memory.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isAttached, isCalculated, isDatabase, isEmbedded, isSimulated } from "../../targets.ts";
 import { getFreeDiskBytes } from "./capacity.ts";
 import { LoadSizes } from "./load-size.ts";
 
@@ -47,7 +48,7 @@ export async function checkDataFits(
 ): Promise<void> {
   const stores = (await listStores(runs, dir, signal)).toSorted((a, b) => b.bytes - a.bytes);
   const { usableBytes } = readJobMemory();
-  const simulated = stores.find(({ run }) => run.target === "sim");
+  const simulated = stores.find(({ run }) => isSimulated(run));
   if (simulated !== undefined && simulated.bytes > usableBytes) {
     const limit = `a simulation keeps them in memory, which is ${formatBytes(usableBytes)}`;
     throw new UsageError(
@@ -55,9 +56,9 @@ export async function checkDataFits(
     );
   }
   const real = stores.filter(({ run, bytes }) => {
-    return run.target !== "sim" && (run.store?.start !== "redis" || bytes > usableBytes);
+    return !isSimulated(run) && (run.store?.start !== "redis" || bytes > usableBytes);
   });
-  const kept = keepsAll ? real.filter(({ run }) => run.target === "engine") : [];
+  const kept = keepsAll ? real.filter(({ run }) => isEmbedded(run)) : [];
   const together = sumBytes(kept) > (real[0]?.bytes ?? 0) ? kept : real.slice(0, 1);
   const neededBytes = sumBytes(together);
   if (neededBytes === 0 || neededBytes <= getFreeDiskBytes(dir)) return;
@@ -127,13 +128,13 @@ async function listStores(
 
 /** Returns 0 if the records are stored elsewhere, or nowhere. */
 function countCopies({ target, cluster, store }: PlannedRun): number {
-  if (target === "computed" || target === "remote") return 0;
-  if (target === "store") return store?.start === undefined ? 0 : 1 + store.replicas;
+  if (isCalculated(target) || isAttached(target)) return 0;
+  if (isDatabase(target)) return store?.start === undefined ? 0 : 1 + store.replicas;
   return cluster === undefined ? 1 : sumCentreCounts(cluster.replicas);
 }
 
 async function storesRecords(run: PlannedRun): Promise<boolean> {
-  if (run.target === "sim" || !isLocallyOpened(run)) return true;
+  if (isSimulated(run) || !isLocallyOpened(run)) return true;
   if (isBuiltInEngine(run.engine)) return run.engine !== "null";
   return (await loadEngine(run.engine)).supports.persistent;
 }

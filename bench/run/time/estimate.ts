@@ -1,7 +1,6 @@
-// Estimates how long a plan takes. The default throughput of each target was measured on two slow
-// cores with 16 clients, and a short probe run measures the planned engines on this machine. The
-// estimate ignores the background work of large stores, so it is corrected while the plan runs
-// (remaining-time.ts).
+// Estimates how long a plan takes. Each target states its usual speed, and a short probe run
+// measures the planned engines on this machine. The estimate ignores the background work of large
+// stores, so it is corrected while the plan runs (remaining-time.ts).
 
 import { isBuiltInEngine } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -14,29 +13,15 @@ import { planNodeWarmup } from "../../plan/node-warmup.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../../plan/planned-run.ts";
 import type { TrialShape } from "../../plan/protocol.ts";
-import type { Computation } from "../../spec/computed.ts";
-import { isVirtual, type TargetKind } from "../../targets.ts";
+import {
+  getStoreTarget,
+  getTarget,
+  isEmbedded,
+  isSimulated,
+  isVirtual,
+  startsNodeProcesses,
+} from "../../targets.ts";
 import type { ExecuteRun } from "../execute-run.ts";
-
-interface TargetSpeed {
-  /** Operations per second of a cluster with one replica per key. */
-  readonly opsPerSec: number;
-  /** Time to start and stop the store, with its final compactions or waits for replicas. */
-  readonly startMs: number;
-}
-
-/**
- * The speed of each target. `process` is a cluster inside this process, `processes` is a cluster
- * with one process per node, and `store` is an external database.
- */
-const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
-  engine: { opsPerSec: 150_000, startMs: 2000 },
-  process: { opsPerSec: 45_000, startMs: 1800 },
-  sim: { opsPerSec: 20_000, startMs: 1000 },
-  processes: { opsPerSec: 24_000, startMs: 4000 },
-  remote: { opsPerSec: 12_000, startMs: 500 },
-  store: { opsPerSec: 30_000, startMs: 1500 },
-};
 
 /** With large values, their bytes limit the speed. */
 const VALUE_BYTES_PER_SEC = 60 * 2 ** 20;
@@ -75,13 +60,14 @@ export function estimatePhases(
   const isLoaded = isAlreadyLoaded(run);
   // The speed of another program is unknown.
   if (run.rival !== undefined) return { loadMs: 0, measureMs: 0 };
-  if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
+  const described = getTarget(target);
+  if (described.store === "none") return { loadMs: 0, measureMs: described.estimateMs(run) };
   if (run.isAged) {
     const { warmupSeconds = 0, seconds = 0 } = workload;
     const measureMs = estimateTrialMs({ warmupSeconds, seconds });
     return { loadMs: isLoaded ? 0 : estimateLoadMs(workload), measureMs };
   }
-  const { opsPerSec, startMs } = TARGET_SPEEDS[target];
+  const { opsPerSec, startMs } = described.speed;
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
   const assumedOpsPerSec = Math.min(opsPerSec, VALUE_BYTES_PER_SEC / workload.valueBytes);
@@ -89,22 +75,21 @@ export function estimatePhases(
   const requested = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
   const offered = computeOfferedRate(offer, clients);
   // A simulation takes as long as the machine needs to compute its operations.
-  const measured =
-    target === "sim"
-      ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) /
-        clientOpsPerSec
-      : Math.min(seconds, requested / Math.min(clientOpsPerSec, offered));
+  const measured = isSimulated(target)
+    ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) /
+      clientOpsPerSec
+    : Math.min(seconds, requested / Math.min(clientOpsPerSec, offered));
   // The warm-up has a time limit of its own.
-  const isTimed = target !== "sim" && measured === seconds;
+  const isTimed = !isSimulated(target) && measured === seconds;
   const warmup = isTimed ? warmupOperations / Math.min(clientOpsPerSec, offered) : 0;
   const timedWarmup = warmupOperations > 0 ? workload.warmupSeconds : undefined;
   // An engine is loaded in batches, whose speed a probe of single operations does not show.
-  const loadedPerSec = target === "engine" ? assumedOpsPerSec : clientOpsPerSec;
+  const loadedPerSec = isEmbedded(target) ? assumedOpsPerSec : clientOpsPerSec;
   const loaded = finds === "empty" ? 0 : records / loadedPerSec;
   const measureMs =
     1000 * (measured + (timedWarmup ?? Math.min(seconds, warmup))) + estimateAgeingMs(workload);
   // Nodes are warmed up while the records are loaded.
-  const nodesMs = target === "processes" ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
+  const nodesMs = startsNodeProcesses(target) ? estimateNodeWarmupMs(workload, clientOpsPerSec) : 0;
   return { loadMs: isLoaded ? 0 : startMs + Math.max(nodesMs, 1000 * loaded), measureMs };
 }
 
@@ -131,7 +116,10 @@ export function estimateLoadMs({
   records,
   valueBytes,
 }: Pick<RunWorkload, "records" | "valueBytes">) {
-  const perSec = Math.min(TARGET_SPEEDS.engine.opsPerSec, VALUE_BYTES_PER_SEC / valueBytes);
+  const perSec = Math.min(
+    getStoreTarget("engine").speed.opsPerSec,
+    VALUE_BYTES_PER_SEC / valueBytes,
+  );
   return OPENING_MS + (1000 * records) / perSec;
 }
 
@@ -142,27 +130,6 @@ function estimateNodeWarmupMs(workload: RunWorkload, opsPerSec: number): number 
 
 function isAlreadyLoaded({ isLoaded, sequence }: EstimatedRun): boolean {
   return isLoaded ?? (sequence !== undefined && sequence.position > 0);
-}
-
-/** Fixed cost of a `computed` run, which calculates a metric of an algorithm without any store. */
-const COMPUTING_MS = 300;
-/** Time to place one token on a hash ring. */
-const TOKEN_MS = 0.01;
-/** Time for the default number of samples of a staleness prediction. */
-const SAMPLES_MS = 1000;
-/** Time to simulate one period of the membership protocol for one member, without message loss. */
-const PERIOD_MS = 0.05;
-/** Number of protocol periods that it takes to stop a member and restart it. */
-const STOP_PERIODS = 15;
-
-function estimateComputationMs(computed: Computation): number {
-  if (computed.kind === "placement") {
-    const { nodes, tokens, rings } = computed;
-    return COMPUTING_MS + nodes * tokens * rings * TOKEN_MS;
-  }
-  if (computed.kind === "staleness") return COMPUTING_MS + SAMPLES_MS;
-  const { members, periods, stops } = computed;
-  return COMPUTING_MS + members * (periods + stops * STOP_PERIODS) * PERIOD_MS;
 }
 
 // Probe runs
@@ -201,7 +168,7 @@ export async function probeEngineRates(
     estimatePlanMs(runs, 1, assumeSlowRate) < PROBE_THRESHOLD_MS.slow;
   if (isShort) return () => undefined;
   const engines = runs.filter((run) => {
-    if (run.target !== "engine" || run.rival !== undefined) return false;
+    if (!isEmbedded(run) || run.rival !== undefined) return false;
     // The db_bench benchmarks share one probe per durability level.
     return !isAlreadyLoaded(run) || run.workload.dbBench !== undefined;
   });
@@ -214,7 +181,7 @@ export async function probeEngineRates(
     rowsByEngine.set(run.engine, row);
   }
   return (run) => {
-    if (run.target !== "engine") return undefined;
+    if (!isEmbedded(run)) return undefined;
     const key = getProbeKey(run);
     const row = rows.has(key) ? rows.get(key) : rowsByEngine.get(run.engine);
     return row && computeRate(run, row);
@@ -222,7 +189,7 @@ export async function probeEngineRates(
 }
 
 function assumeSlowRate({ target, engine, durability }: PlannedRun): number | undefined {
-  if (target !== "engine") return undefined;
+  if (!isEmbedded(target)) return undefined;
   const isKnown = isBuiltInEngine(engine) && (durability === "memory" || durability === "os");
   return SLOW_OPS_PER_SEC[isKnown ? "known" : "unknown"];
 }

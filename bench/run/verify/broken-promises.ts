@@ -6,6 +6,7 @@ import type { Staleness } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
+import { isAttached } from "../../targets.ts";
 
 /** Returns a failed check, or undefined. */
 export function findBrokenPromise(
@@ -16,7 +17,7 @@ export function findBrokenPromise(
   if (faults.length > 0 || !staleness || !promises || !checked) return undefined;
   const { hasFreshReads, keepsWrites, isOrderedByClocks } = promises;
   // Neither the clocks of a running cluster are known, nor whether one of its nodes has failed.
-  if (target === "remote" && (isOrderedByClocks || !hasFreshReads)) return undefined;
+  if (isAttached(target) && (isOrderedByClocks || !hasFreshReads)) return undefined;
   const { reads, gone = 0, goneEarlier = 0, linearizable } = staleness;
   const { staleReads, lostWrites } = isOrderedByClocks
     ? checked.oracle.beyondClocks

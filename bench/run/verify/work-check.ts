@@ -21,6 +21,7 @@ import type { KeptFolder, PlannedRun } from "../../plan/planned-run.ts";
 import { CLOCK_ERROR_NS } from "../../staleness/oracle.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import type { RunTarget } from "../../targets/run-target.ts";
+import { isAttached } from "../../targets.ts";
 
 /** So many of YCSB's random records are never all equal. */
 const EQUAL_RECORDS_MIN = 16;
@@ -134,7 +135,7 @@ function requiresFreshReads({ module, checked }: RunTarget, run: PlannedRun, isO
   });
   const mayExpire = expireSeconds > 0 || getReplaySpeed(run.offer) !== undefined;
   const hasOracle = checked !== undefined && !hasWorkloadFile(run);
-  const hasUnknownClocks = isOrderedByClocks && run.target === "remote";
+  const hasUnknownClocks = isOrderedByClocks && isAttached(run);
   const isPromised = hasFreshReads && !hasUnknownClocks && run.faults.length === 0;
   return isPromised && isOwn && !mayExpire && !hasOracle;
 }

@@ -2,16 +2,15 @@
 // metric of an algorithm without any store. It keeps one core busy and has no access to real clocks
 // or timers.
 
+import assert from "node:assert";
 import { StrayCallError } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
-import { executeComputed } from "../../addons/claims/computed/execute-computed.ts";
 import { locateStepError } from "../../measure/steps/step-error.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { loadTraceReaders, pinTrace } from "../../system/input/run-trace.ts";
 import { hasWorkloadFile, loadWorkloadFiles } from "../../system/input/workload-file.ts";
-import { createVirtualTarget } from "../../targets/virtual-target.ts";
+import { getTarget } from "../../targets.ts";
 import { executeOnTarget } from "../execute-run.ts";
 import { createForwardingObserver, type RunNote } from "./trial-messages.ts";
 import { serveTasks } from "./work-thread.ts";
@@ -26,12 +25,14 @@ export interface VirtualRun {
 
 serveTasks<VirtualRun, RunNote, Row>(async (task, { signal, notify }) => {
   const { run, keepsHistory, traceFile } = task;
-  if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
+  const described = getTarget(run.target);
+  const observer = { ...createForwardingObserver(notify, keepsHistory), signal };
+  if (described.place === "nowhere") return described.compute(run, observer.progress);
+  assert(described.place === "simulator", `target ${run.target} needs a real clock`);
   await loadWorkloadFiles([run.workload.name]);
   await loadTraceReaders([run.workload]);
   using _trace = pinTrace(run.workload.trace, run.workload.draw, traceFile);
-  const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
-  const observer = { ...createForwardingObserver(notify, keepsHistory), signal };
+  const target = await described.open(run);
   return await executeOnTarget(target, run, observer).catch((error: unknown) => {
     const isFromStep = error instanceof StrayCallError && hasWorkloadFile(run);
     throw isFromStep ? createStrayStepError(error, run.workload.name) : error;

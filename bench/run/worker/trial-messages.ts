@@ -9,6 +9,7 @@ import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/record/watch.ts";
 import type { PlannedTrial } from "../../plan/planned-run.ts";
 import type { SliceGrant } from "../../system/gate-link.ts";
+import { isEmbedded } from "../../targets.ts";
 import type {
   CrashVerdict,
   Ending,
@@ -34,7 +35,7 @@ export interface TrialTask {
 
 /** Whether the trial always has a process of its own, as that of an engine does. */
 export function isEngineLike({ runs: [first] }: PlannedTrial): boolean {
-  return first!.target === "engine" || first!.isAged === true;
+  return isEmbedded(first!) || first!.isAged === true;
 }
 
 export interface TrialRequests {

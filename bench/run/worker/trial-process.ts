@@ -4,14 +4,15 @@
 import path from "node:path";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
-import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import type { SliceGrant } from "../../system/gate-link.ts";
 import { MemoryGroup } from "../../system/process/memory-group.ts";
+import { removeTemporarySpace } from "../../targets/temporary-space.ts";
+import { getRealTimeTarget } from "../../targets.ts";
 import type { Interleaver } from "../interleaver.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { evictFromPageCache } from "../stores/cold.ts";
-import { removeAbandonedSpace } from "./abandoned-space.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
 import { dispatchRunNote, type RunNote, type TrialTask } from "./trial-messages.ts";
 import { TrialWorker } from "./trial-worker.ts";
@@ -94,9 +95,12 @@ export async function* executeInChildProcess(
     await worker.kill();
     dataDir.close();
     ownGroup?.close();
-    if (watchdog.temporarySpace !== undefined) {
-      const warn = (line: string) => observer.progress.reportSkipped(line);
-      await removeAbandonedSpace(trial.runs[0]!, watchdog.temporarySpace, { tls, warn });
+    const space = watchdog.temporarySpace;
+    // The worker process has ended before it could remove its space.
+    if (space !== undefined) {
+      const [run] = trial.runs as [PlannedRun];
+      const clear = () => getRealTimeTarget(run.target).clearSpace!(run, space, tls);
+      await removeTemporarySpace(space, clear, (line) => observer.progress.reportSkipped(line));
     }
   }
 }

@@ -18,7 +18,8 @@ import {
   serveRequests,
 } from "../../system/worker/serve.ts";
 import { openTimed } from "../../targets/run-target.ts";
-import { executeRealTimeTrial, TARGETS } from "../execute-run.ts";
+import { getRealTimeTarget, isEmbedded } from "../../targets.ts";
+import { executeRealTimeTrial } from "../execute-run.ts";
 import type { CrashVerdict, LastWrites } from "../run-observer.ts";
 import { withSettling } from "../stores/settle.ts";
 import { compareRecords } from "../verify/crash-check.ts";
@@ -28,7 +29,7 @@ export async function serveTrial(startPacer?: StartPacer): Promise<void> {
   const task = readTask<TrialTask>();
   const { start: trial, dataParent, tls, allowsCommands = false } = task;
   const interrupt = new AbortController();
-  const isEngine = trial.runs[0]!.target === "engine";
+  const isEngine = isEmbedded(trial.runs[0]!);
   if (isEngine) adoptOrphans();
   const dir = trial.kept?.dir ?? dataParent;
   const forwarder = { ...createForwardingObserver(sendNote), signal: interrupt.signal };
@@ -63,7 +64,7 @@ export async function serveTrial(startPacer?: StartPacer): Promise<void> {
       },
       reopen: async (writes) => {
         const run = writes.verdicts.at(-1)!.run;
-        const target = await TARGETS[run.target === "engine" ? "engine" : "process"]({
+        const target = await getRealTimeTarget(run.target).open({
           ...environment,
           run,
           kept: { dir: writes.dir!, changes: writes.activity },

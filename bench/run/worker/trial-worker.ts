@@ -9,6 +9,7 @@ import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
 import type { MemoryGroup } from "../../system/process/memory-group.ts";
 import { WorkerProcess } from "../../system/worker/worker-process.ts";
+import { isEmbedded } from "../../targets.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
 import { combineVerdicts } from "../verify/crash-check.ts";
 import type { TrialRequests, TrialTask } from "./trial-messages.ts";
@@ -63,7 +64,7 @@ export class TrialWorker {
   interrupt(): void {
     this.#process.interrupt();
     const { target, engine } = this.#task.start.runs[0]!;
-    if (target !== "engine" || !isDriverEngine(engine)) return;
+    if (!isEmbedded(target) || !isDriverEngine(engine)) return;
     this.#cancelKill ??= systemTimer.after(INTERRUPT_GRACE_NS, () => void this.kill());
   }
 
@@ -82,7 +83,7 @@ export class TrialWorker {
       runs: remaining.length > 0 ? remaining : runs,
       rehearsal: rehearsal.filter(({ workload }) => isAhead(workload.name)),
     };
-    const hasHelpers = runs[0]!.target === "engine";
+    const hasHelpers = isEmbedded(runs[0]!);
     const suspends = this.#slicedEntry !== undefined;
     const options = { group: this.#group, onOutput: this.#observer.onOutput, hasHelpers, suspends };
     return new WorkerProcess(this.#slicedEntry ?? CHILD_ENTRY, { ...this.#task, start }, options);

@@ -9,7 +9,6 @@ import type { ClusterClient, ScanPage, ScanRange } from "../../../cluster/client
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Keyspace } from "../../../cluster/keyspace.ts";
 import type { Consistency } from "../../../cluster/replication/consistency.ts";
-import type { ServedSpace } from "../../addons/databases/served-store.ts";
 import type { FoundRange } from "../../measure/store-client.ts";
 
 /** The number of keys that are read with one request, and then deleted concurrently. */
@@ -105,21 +104,18 @@ export class ClusterSpace {
   }
 
   /**
-   * Opens a space that another process has left behind. `owner` rejects with CLUSTER_KEYSPACE in a
-   * linearizable keyspace, whose keys only that process knew.
+   * Removes the records that another process has left behind, and resolves to whether there were
+   * any. No marker is needed, because ringbench has made up the name for one run. Rejects with
+   * CLUSTER_KEYSPACE in a linearizable keyspace, whose keys only that process knew.
    */
-  toAbandoned(client: ClusterClient): Pick<ServedSpace, "owner" | "clear"> {
-    const hasRecords = async (consistency: Consistency) => {
+  async clearAbandoned(client: ClusterClient): Promise<boolean> {
+    const hasRecords = await tryEachLevel(this.#keyspace, async (consistency) => {
       for await (const { entries } of this.#scan(client, consistency))
         if (entries.length > 0) return true;
       return false;
-    };
-    return {
-      // No marker is needed, because ringbench has made up the name for one run.
-      owner: async () =>
-        (await tryEachLevel(this.#keyspace, hasRecords)) ? "ringbench" : "nobody",
-      clear: () => this.clear(client, () => {}),
-    };
+    });
+    if (hasRecords) await this.clear(client, () => {});
+    return hasRecords;
   }
 
   #scan(client: ClusterClient, consistency: Consistency) {

@@ -16,10 +16,7 @@ import { computePlacement } from "./placement.ts";
 /** Enough samples to estimate the fraction of stale reads to a tenth of a percentage point. */
 const SAMPLES = 250_000;
 
-export async function executeComputed(
-  run: PlannedRun,
-  { progress }: { readonly progress: RunProgress },
-): Promise<Row> {
+export async function executeComputed(run: PlannedRun, progress: RunProgress): Promise<Row> {
   progress.begin(run.workload.name, true);
   const values = await compute(run.computed!, new Random(run.seed));
   const row = { ...createEmptyRow(run), figures: values };

@@ -3,26 +3,12 @@
 
 import { spawnSync } from "node:child_process";
 import { EngineError } from "../../../../engines/errors.ts";
+import type { BenchmarkProgram } from "../../../plan/planned-run.ts";
+import { DB_BENCH } from "../../../spec/external-stores.ts";
 import { createChildEnvironment } from "../../../system/process/child-environment.ts";
 import type { MemoryGroup } from "../../../system/process/memory-group.ts";
 import { runProcess } from "../../../system/process/run-process.ts";
 import { RATE_FLAG } from "./pacing.ts";
-
-export interface BenchmarkProgram {
-  /** The name that the program reports for itself. */
-  readonly name: string;
-  readonly version: string;
-  /** The executable and its leading arguments, to which the flags are appended. */
-  readonly argv: readonly string[];
-  /** Notes to add to each of the program's result rows. */
-  readonly notes: readonly string[];
-  /** Whether its `--version` says that it can run at a fixed rate (pacing.ts). */
-  readonly canPace: boolean;
-  /** Whether the program may be given `--duration`. */
-  readonly acceptsDuration: boolean;
-}
-
-export const DB_BENCH = "db_bench";
 
 /** Returns the db_bench on the PATH, or undefined if it is missing or cannot be run. */
 export function findDbBench(): BenchmarkProgram | undefined {

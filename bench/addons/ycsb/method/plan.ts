@@ -16,11 +16,11 @@ import { checkColdCacheSupport } from "../../../run/stores/cold.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
 import { checkCores, parseUnlabelledVariant } from "../../../spec/engine-list.ts";
 import type { Spec } from "../../../spec/fields.ts";
+import { isLocalStoreName } from "../../../spec/store-addresses.ts";
 import type { PartSettings } from "../../../spec/table.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { isLocalStoreName } from "../../databases/started-servers.ts";
 import { type ExplainProperty, readPropertyTexts, resolveSpecProperties } from "./properties.ts";
 import {
   checkSpec,

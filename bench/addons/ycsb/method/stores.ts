@@ -19,13 +19,15 @@ import {
 import { parseClusters, parseRemoteCluster } from "../../../plan/parse-clusters.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import { checkEngineFile } from "../../../spec/engine-list.ts";
+import { getStoreAddressFlags } from "../../../spec/external-stores.ts";
 import { checkClusterFolder } from "../../../stores/cluster/cluster-folder.ts";
 import { loadMeasuredEngine } from "../../../stores/measured-engine.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { createKeptTarget, type KeptStore, type RunTarget } from "../../../targets/run-target.ts";
+import { isEmbedded } from "../../../targets.ts";
 import { StartedServers } from "../../databases/started-servers.ts";
-import { connectYcsbStore, getStoreAddressFlags } from "../../databases/store-address.ts";
+import { connectYcsbStore } from "../../databases/store-address.ts";
 import { checkFolderOwner, claimKeyspace, markFolder } from "./ownership.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import type { PhaseName, YcsbSpec } from "./spec.ts";
@@ -58,7 +60,7 @@ export class YcsbStores {
 
   /** The stores are closed with the session. */
   constructor(plan: YcsbPlan, options: StoreOptions, session: Session) {
-    const isEngine = plan.runs[0].run.target === "engine";
+    const isEngine = isEmbedded(plan.runs[0].run);
     this.watch = new Watch(session.clock, isEngine ? processTreeCounters : undefined);
     this.#plan = plan;
     this.#options = options;
@@ -94,7 +96,7 @@ export class YcsbStores {
     const run = { ...planned.run, durability, engine: spec.engine ?? module.name };
     const dir = path.resolve(spec.dir ?? ".");
     // The folder of an in-process cluster can only have been made by ycsb.
-    const isEngine = run.target === "engine";
+    const isEngine = isEmbedded(run);
     if (isEngine) await checkFolderOwner(module, dir, planned);
     const target = createKeptTarget(store, {
       run,

@@ -3,6 +3,7 @@
 import { isCatalogueName } from "../../../../workloads/catalogue.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { Spec } from "../../../spec/fields.ts";
+import { startsRealNodes } from "../../../targets.ts";
 
 export const NO_NETWORK =
   "these nodes share one thread and have no network, so a level that waits for more replicas may " +
@@ -13,7 +14,7 @@ const SHARED_FIELDS = ["nodes", "n", "records", "operations", "rate", "memory"];
 
 /** Returns the arguments of the `quorum` command; undefined unless the runs have several levels. */
 export function planNetworkCommand(all: readonly PlannedRun[], spec: Spec): string[] | undefined {
-  const runs = all.filter(({ target }) => target === "process");
+  const runs = all.filter(startsRealNodes);
   const join = (read: (run: PlannedRun) => string | number | undefined) => {
     return [...new Set(runs.flatMap((run) => read(run) ?? []))].join();
   };

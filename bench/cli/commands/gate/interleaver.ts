@@ -4,6 +4,7 @@ import type { Step } from "../../../measure/pacer.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { Interleaver } from "../../../run/interleaver.ts";
 import type { GateLink } from "../../../system/gate-link.ts";
+import { isEmbedded } from "../../../targets.ts";
 
 export function createInterleaver(gate: GateLink): Interleaver {
   return {
@@ -34,5 +35,5 @@ function canPauseRun(run: PlannedRun): boolean {
   const { target, offer, cores, durability, cold, memoryBytes, waitForCompactions } = run;
   const isBuffered = durability === "memory" || durability === "os";
   const waits = !isBuffered || cold || memoryBytes !== undefined || waitForCompactions;
-  return target === "engine" && offer.kind === "closed" && cores === undefined && !waits;
+  return isEmbedded(target) && offer.kind === "closed" && cores === undefined && !waits;
 }

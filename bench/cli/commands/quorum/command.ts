@@ -12,6 +12,7 @@ import { countNodes } from "../../../methods/quorum/questions.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
+import { hasSeparateNodes } from "../../../targets.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { printSchema } from "../../schema-flag.ts";
@@ -131,7 +132,7 @@ function suggestAfterQuorum(
     const shortfalls = countNodes(question) === nodes ? advice?.nearest?.shortfalls : undefined;
     return shortfalls?.some(({ kind }) => kind === "overloaded");
   });
-  const canGrow = rate !== undefined && count > 0 && ["sim", "processes"].includes(target);
+  const canGrow = rate !== undefined && count > 0 && hasSeparateNodes(target);
   if (canGrow && isOverloaded && sizings?.some(({ document }) => document.status === "unmet"))
     return suggestVariant(finished, "try more nodes", { nodes: [`${2 * count}`] });
   if (answers.some((each) => each.isWithheld || each.failedCheck || hasRequirements(each.question)))

@@ -5,6 +5,7 @@ import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import { hasWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
+import { isAttached } from "../../../targets.ts";
 import { parseAddressList } from "../../flags/cluster-address.ts";
 
 export interface LoadFlags {
@@ -29,7 +30,7 @@ export async function connectLoadSource(
   }
   // An address with "#" names a custom adapter module, which exists only on this machine.
   const isRemote = ({ target, store }: PlannedRun) => {
-    return target === "remote" || (store?.address !== undefined && !store.address.includes("#"));
+    return isAttached(target) || (store?.address !== undefined && !store.address.includes("#"));
   };
   const localRun = runs.find((run) => !isRemote(run));
   if (localRun !== undefined) {

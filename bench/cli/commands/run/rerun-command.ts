@@ -6,7 +6,6 @@
 
 import path from "node:path";
 import type { Command } from "commander";
-import { isLocalStoreName } from "../../../addons/databases/started-servers.ts";
 import {
   type EarlierResult,
   refuseAddresses,
@@ -16,6 +15,7 @@ import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
 import { listSettingCode, listUserCode } from "../../../plan/user-code.ts";
 import { parseVariant, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { normaliseFlag } from "../../../spec/names.ts";
+import { isLocalStoreName } from "../../../spec/store-addresses.ts";
 import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { isWorkloadFile } from "../../../system/input/workload-file.ts";

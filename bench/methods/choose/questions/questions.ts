@@ -15,16 +15,14 @@ import { quoteInput } from "../../../../workloads/nearest.ts";
 import { FEED } from "../../../../workloads/patterns/mix.ts";
 import { TRACE } from "../../../../workloads/patterns/trace.ts";
 import type { OperationKind } from "../../../../workloads/workload.ts";
-import {
-  getStoreAddressFlags,
-  type StoreAddressFlags,
-} from "../../../addons/databases/store-address.ts";
 import { SettingsValidator } from "../../../plan/settings-validator.ts";
 import { PROBING_PASSES } from "../../../plan/trace-passes.ts";
 import { buildTraffic, TRAFFIC_KINDS, type Traffic } from "../../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../../run/memory-limits.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
 import { parseSettings } from "../../../spec/engine-list.ts";
+import type { StoreAddressFlags } from "../../../spec/external-stores.ts";
+import { getStoreAddressFlags } from "../../../spec/external-stores.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../../spec/numbers.ts";
 import {

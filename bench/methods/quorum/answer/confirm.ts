@@ -7,6 +7,7 @@ import { hashJsonValue } from "../../../../reports/model/digest.ts";
 import { replaceSecrets } from "../../../../reports/redaction/secrets.ts";
 import { getFlagName, getSpecName, type Spec } from "../../../spec/fields.ts";
 import { isPipe } from "../../../system/input/piped-traces.ts";
+import { isSimulated } from "../../../targets.ts";
 import type { Findings } from "../findings.ts";
 import { countNodes } from "../questions.ts";
 import { QUORUM_FIELDS } from "../spec.ts";
@@ -44,7 +45,7 @@ export function planConfirmation(tied: readonly Findings[]) {
 export function planRealComparison(group: readonly Findings[], levels?: Spec) {
   const questions = group.map(({ question }) => question);
   const { values, run } = questions[0]!;
-  if (run.target !== "sim" || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
+  if (!isSimulated(run) || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
   const join = (name: "engine" | "nodes") => {
     return [...new Set(questions.map((each) => each.values[name]))].join() || undefined;
   };

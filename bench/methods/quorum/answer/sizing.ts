@@ -16,6 +16,7 @@ import {
 import { formatCountWithNoun, formatNames } from "../../../../reports/format.ts";
 import type { QuorumRow, QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
+import { isInProcess, isSimulated, startsNodeProcesses } from "../../../targets.ts";
 import {
   type CheckedQuorum,
   concernsSpeed,
@@ -174,7 +175,7 @@ function chooseCombinations(group: readonly Findings[]) {
  * the survey, whose values the grid shows, has found the same.
  */
 function keptUpInSurvey(findings: Findings, leader: Findings): boolean {
-  if (leader.question.run.target === "sim") return false;
+  if (isSimulated(leader.question.run)) return false;
   const [own, other] = [findings, leader].map(({ advice, question }) => {
     const row = advice!.best!;
     return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
@@ -218,7 +219,7 @@ function suggestDurable(group: readonly Findings[], tied: readonly Findings[], h
 function findUnconfirmed({ question, advice }: Findings): CheckedQuorum | undefined {
   const { run, values, requirements } = question;
   // Without these flags, earlier releases answered for the machine at hand.
-  if (run.target !== "processes" || (values.rate ?? values.nodes) === undefined) return undefined;
+  if (!startsNodeProcesses(run) || (values.rate ?? values.nodes) === undefined) return undefined;
   if (!advice?.nearest || !describeSharedCores(countNodes(question))) return undefined;
   const slow = advice.checked.flatMap(({ row, shortfalls }) => {
     const rest = shortfalls.filter((each) => !concernsSpeed(each));
@@ -253,8 +254,8 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
     if (new Set(group.map((each) => countNodes(each.question))).size === 1) return undefined;
     return `${prefix} without --rate, because clients then send less to a slower cluster.`;
   }
-  if (run.target === "process") return `${prefix}, because the nodes share one thread.`;
-  if (run.target === "sim") {
+  if (isInProcess(run)) return `${prefix}, because the nodes share one thread.`;
+  if (isSimulated(run)) {
     return cluster.costs ? undefined : `${prefix}, because nodes without costs sustain any rate.`;
   }
   const shared = describeSharedCores(countNodes(question));

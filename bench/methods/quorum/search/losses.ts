@@ -9,6 +9,7 @@ import {
   listClientCentres,
   type MeasuredCluster,
 } from "../../../stores/cluster/measured-cluster.ts";
+import { getStoreTarget } from "../../../targets.ts";
 import type { QuorumRequirements } from "../advice.ts";
 
 /** Requests to an isolated node take a second to time out before they are retried elsewhere. */
@@ -23,17 +24,8 @@ const PACED_LOAD = { kind: "open", arrivals: "constant", schedule: "client" } as
 /** An open loop may have thousands of clients, each of which would get only a few operations. */
 const PACED_CLIENTS_MAX = 64;
 
-/**
- * The time within which the other nodes declare a killed one down, on the targets that can kill
- * nodes. Simulated nodes check twice a second; real ones take about 7 s (docs/results/cluster.md).
- */
-const DETECTION_MS: Partial<Record<PlannedRun["target"], number>> = {
-  sim: 1000,
-  processes: 10_000,
-};
-
 export function canKillNodes({ target }: PlannedRun): boolean {
-  return DETECTION_MS[target] !== undefined;
+  return getStoreTarget(target).detectionMs !== undefined;
 }
 
 interface Loss {
@@ -98,7 +90,7 @@ export function planPartitionRuns(
 
 /** Each run has the load of `run`. The clients of a lost data centre move to the others. */
 export function planKillRuns(run: PlannedRun, required: QuorumRequirements): PlannedRun[] {
-  const detectionMs = DETECTION_MS[run.target];
+  const { detectionMs } = getStoreTarget(run.target);
   if (detectionMs === undefined) return [];
   const centres = listClientCentres(run.cluster!.replicas);
   return listLosses(run.cluster!, required).map(({ kind, of }) => ({

@@ -19,6 +19,7 @@ import {
   quorumsAlwaysOverlap,
   sumCentreCounts,
 } from "../../../stores/cluster/measured-cluster.ts";
+import { isSimulated } from "../../../targets.ts";
 import {
   findComputedShortfalls,
   isDurable,
@@ -188,7 +189,7 @@ function describeFurtherRuns(question: Question): string[] {
   const hasLimit = requirements.staleness !== undefined;
   const hasLoss = requiresLossTolerance(requirements);
   const hasDistance =
-    cluster.wanMs > 0 || (run.target === "sim" && loadLatencyModel(cluster.latency).remoteMs > 0);
+    cluster.wanMs > 0 || (isSimulated(run) && loadLatencyModel(cluster.latency).remoteMs > 0);
   return [
     searchesLevels &&
       hasLimit &&
@@ -198,7 +199,7 @@ function describeFurtherRuns(question: Question): string[] {
       "the cheapest pairs that preserve acknowledged writes during a loss, if the best does not",
     hasDistance &&
       "a slower rerun of each setting that may read stale data, if its run was too short",
-    run.target === "sim" &&
+    isSimulated(run) &&
       hasLimit &&
       hasLoss &&
       "a run under each loss, for each setting that meets the staleness limit without a guarantee",

@@ -22,6 +22,7 @@ import type { Row } from "../../../../reports/model/result.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { poolRows } from "../../../run/rounds/pool-rows.ts";
 import { getReadMode, type MeasuredCluster } from "../../../stores/cluster/measured-cluster.ts";
+import { isDatabase, isSimulated } from "../../../targets.ts";
 import {
   getP99LimitNs,
   listMissed,
@@ -213,7 +214,7 @@ export class QuorumSurvey {
   /** Returns the mode of the reads in step 1. Cassandra and linearizable keyspaces have none. */
   getReadMode(): ReadMode | undefined {
     const [first] = this.listRuns();
-    if (first === undefined || first.run.target === "store") return undefined;
+    if (first === undefined || isDatabase(first.run)) return undefined;
     return first.row.cluster!.fanOut === undefined ? undefined : getReadMode(first.run.cluster!);
   }
 
@@ -361,7 +362,7 @@ export class QuorumSurvey {
    */
   #needsPartitionRun(run: PlannedRun, row: Row): boolean {
     const { staleness } = this.#options.requirements;
-    if (run.target !== "sim" || staleness === undefined) return false;
+    if (!isSimulated(run) || staleness === undefined) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh || staleReadFraction === null || staleReadFraction > staleness) return false;
     const decisive = ["survive", "surviveCentres", "overloaded"];

@@ -4,13 +4,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import {
-  type BenchmarkProgram,
-  findRival,
-} from "../../../../bench/addons/rivals/db-bench/program.ts";
+import { findRival } from "../../../../bench/addons/rivals/db-bench/program.ts";
 import { executeRivalTrial } from "../../../../bench/addons/rivals/rival-target.ts";
 import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
-import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
+import type { BenchmarkProgram, PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import { canLimitMemory } from "../../../../bench/system/process/memory-group.ts";
 import { type Row, resultSchema } from "../../../../reports/model/result.ts";
 import { listRowConditions } from "../../../../reports/stored/conditions.ts";

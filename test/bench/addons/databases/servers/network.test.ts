@@ -20,9 +20,9 @@ test("without network namespaces, a partition is rejected with advice", async ()
     /requires network namespaces, and therefore Linux, iproute2 and root: pause them instead/;
   // `canCut` requests servers that can be partitioned from each other.
   const shape = { nodes: 3, replicas: 0, canCut: true };
-  expect(LOCAL_KINDS.redis.findIncompatibility(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.cassandra.findIncompatibility(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.redis.findIncompatibility({ ...shape, canCut: false })).toBeUndefined();
+  expect(LOCAL_KINDS.redis.findIncompatibility!(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.cassandra.findIncompatibility!(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.redis.findIncompatibility!({ ...shape, canCut: false })).toBeUndefined();
   await expect(ServerNetwork.open(["a"])).rejects.toMatchObject({ code: "STORE_UNSUPPORTED" });
 });
 
