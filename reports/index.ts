@@ -1,5 +1,6 @@
 // The entry point of the reports package, which turns results into reports.
 
 export { writeReport } from "./files/write.ts";
-export { parseResult, resultJsonSchema } from "./model/result.ts";
+export { resultJsonSchema } from "./model/result.ts";
 export { type MetricTrend, renderTrendPage } from "./page/trend-page.ts";
+export { parseResult } from "./stored/read.ts";

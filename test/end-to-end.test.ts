@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { choiceSchema } from "../reports/model/choice.ts";
-import { parseResult } from "../reports/model/result.ts";
+import { parseResult } from "../reports/stored/read.ts";
 import { newDir } from "./bench/cli/new-dir.ts";
 import { runProgram } from "./support/run-program.ts";
 

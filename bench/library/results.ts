@@ -12,7 +12,7 @@ import { createUsageError } from "./error.ts";
 export function readResult(path: string): Promise<Result> {
   return translateErrors(async () => {
     if (typeof path !== "string") throw createUsageError("readResult requires a path");
-    const { parseAnyResult } = await import("../../reports/model/published.ts");
+    const { parseAnyResult } = await import("../../reports/stored/read.ts");
     const { resolveResultFile } = await import("../system/folders.ts");
     const { readResultInput } = await import("../system/input/input-file.ts");
     const file = resolveResultFile(path);

@@ -2,28 +2,11 @@
 // another language. Its cost is part of every measured call, so the store itself is faster.
 
 import type { Result, Row } from "../model/result.ts";
-import { getEngineLabel, getStore } from "../stored/rows.ts";
+import { getEngineLabel } from "../stored/rows.ts";
 import { getKeyEngine } from "../stored/store-keys.ts";
 import type { Subject } from "./groups.ts";
 
 const MARK = " (binding)";
-
-/** Rows of earlier releases do not record their binding. By engine: it, and its version's start. */
-const UNRECORDED_BINDINGS = new Map([
-  ["leveldb", { binding: "classic-level", version: "classic-level " }],
-  ["lmdb", { binding: "lmdb", version: "lmdb " }],
-  ["rocksdb", { binding: "@nxtedition/rocksdb", version: "@nxtedition/rocksdb " }],
-  ["sqlite", { binding: "node:sqlite", version: "SQLite " }],
-]);
-
-/** Returns the package of the binding that the row ran through, if it had one. */
-export function findBinding(row: Row): string | undefined {
-  const known = UNRECORDED_BINDINGS.get(getStore(row).engine);
-  if (row.binding !== undefined || row.external || known === undefined) return row.binding;
-  // A rival may have the same name. A cluster of processes has the version of ringbench.
-  const isBuiltIn = row.engineVersion.startsWith(known.version) || row.target === "processes";
-  return isBuiltIn ? known.binding : undefined;
-}
 
 export function markBinding(name: string, hasBinding: boolean): string {
   return hasBinding ? name + MARK : name;
@@ -36,7 +19,7 @@ export function removeBindingMarks(text: string): string {
 /** Marks the names for display. The short name of a cluster is marked only if it has the engine. */
 export function markSubjects(subjects: readonly Subject[]): Subject[] {
   return subjects.map((subject) => {
-    const row = [...subject.rows].find(findBinding);
+    const row = [...subject.rows].find(({ binding }) => binding);
     const [store = "", ...resultLabel] = subject.name.split(" · ");
     const isNamed = row !== undefined && subject.parts?.includes(getEngineLabel(row)) !== false;
     return { ...subject, name: [markBinding(store, isNamed), ...resultLabel].join(" · ") };
@@ -52,7 +35,8 @@ export function listAdapterRevisions({
 }: { readonly rows: readonly Row[] } & Pick<Result, "choices">): AdapterRevisions {
   const revisions = rows.flatMap((row) => {
     // Only `start` and `choose` have changed for lmdb: they used to measure it at `group`.
-    const isScratchLmdb = row.binding === "lmdb" && choices !== undefined;
+    const isCurrent = row.durability === "os" || row.threads !== undefined;
+    const isScratchLmdb = row.binding === "lmdb" && choices !== undefined && isCurrent;
     const revision = isScratchLmdb ? "2" : /, adapter (\d+)$/.exec(row.engineVersion)?.[1];
     return revision === undefined ? [] : [[getKeyEngine(row.engine), Number(revision)]];
   });

@@ -4,7 +4,7 @@
 //     settings).
 //  2. Rows of one subject that differ only in the run number are the repeats of one `Group`.
 //  3. Groups with the same benchmark, conditions and hardware form one `ComparisonSet`. Nothing is
-//     ever compared across sets. Rows that an earlier release measured differently get their own.
+//     ever compared across sets. Rows whose clients ran differently get their own.
 //  4. Failed runs and rows with values computed from a model (`figures`) are not among the `rows`
 //     of any group.
 //
@@ -12,6 +12,7 @@
 
 import { formatBytes, formatInstant } from "../format.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
+import { listUnlikeFormerRows, UNLIKE_ROWS_LABEL } from "../stored/client-method.ts";
 import {
   findDifferingIndexes,
   formatSettings,
@@ -24,7 +25,6 @@ import {
 import { getStore } from "../stored/rows.ts";
 import { createKeyLabeller, formatStoreKey, type KeyLabels } from "../stored/store-keys.ts";
 import { sum } from "../sum.ts";
-import { listUnlikeFormerRows } from "./client-method.ts";
 import { assignSlots } from "./colour-slots.ts";
 import { findMeasuredBy, type MeasuredBy, type ResultOrigin } from "./measured-by.ts";
 import { isAllFailed } from "./metrics/latencies.ts";
@@ -161,11 +161,11 @@ export function buildComparisonSets(
     const differences = distinguishing.get(getBenchmark(groups))!;
     const set = { ...toSet(groups, index, getEnvironment(groups), differences), repeatSeconds };
     const isFormer = former.has(groups[0]!.rows[0]!);
-    return isFormer ? { ...set, title: `${set.title} · earlier release` } : set;
+    return isFormer ? { ...set, title: `${set.title} · ${UNLIKE_ROWS_LABEL}` } : set;
   });
 }
 
-/** Finds the rows of earlier releases that have the conditions of newer ones, but are unlike. */
+/** Finds the rows that have the conditions of newer ones, but whose clients ran differently. */
 export function findUnlikeFormerRows(results: readonly Result[]): Set<Row> {
   // A result never mixes them, because its journal does not.
   if (results.length < 2) return new Set();

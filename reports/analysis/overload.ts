@@ -20,7 +20,7 @@ export function isOverloaded(row: Row): boolean {
 const KEPT_FRACTION_MIN = 0.95;
 const POISSON_DEVIATIONS = 4;
 
-/** Decides for the rows of embedded engines and of earlier releases, which have only totals. */
+/** Decides for rows that have only totals, such as those of embedded engines. */
 function isShortOfRate(row: Row, givenRatePerSec: number) {
   const { loop, operations, opsPerSec, latencyNs } = row;
   const ratePerSec = getOfferedOpsPerSec(row, givenRatePerSec);

@@ -62,7 +62,7 @@ export function fingerprintRows({ kind, rows, sessions = [] }: Result): string[]
   // A genuine rerun in virtual time produces identical rows, so equal hashes prove nothing. Such
   // rows are only hashed if the result has more rows than its `sessions` (the invocations that
   // measured or resumed it) produced. That indicates that they were copied from the original
-  // result's journal, as happened in earlier releases.
+  // result's journal.
   const recorded = sessions.reduce((sum, { rowCount }) => sum + rowCount, 0);
   return kind === "experiment" && recorded < rows.length ? complete.map(fingerprintRow) : [];
 }

@@ -12,8 +12,8 @@
 import { formatBytes, formatDuration } from "../format.ts";
 import type { Row } from "../model/result.ts";
 import { getKnownCacheBytes } from "../stored/conditions.ts";
-import { findPlainBenchmark, getEngineLabel } from "../stored/rows.ts";
-import { findBinding, markBinding, removeBindingMarks } from "./bindings.ts";
+import { getEngineLabel } from "../stored/rows.ts";
+import { markBinding, removeBindingMarks } from "./bindings.ts";
 import { computeSpread, measuresHarness, type Subject } from "./groups.ts";
 import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./metrics/latencies.ts";
 import { P99 } from "./metrics/metrics.ts";
@@ -86,7 +86,7 @@ export function findSweeps(subjects: readonly Subject[]): Sweep[] {
   const rows = stores.flatMap((subject) => {
     const hasFactors = [...subject.rows].some(({ factors }) => factors !== undefined);
     return [...subject.rows].map((row): SweptRow => {
-      const plain = subject.hasChoices && findPlainBenchmark(row);
+      const plain = subject.hasChoices && row.plainBenchmark;
       if (plain === undefined) {
         const settings = hasFactors ? { ...row.factors } : getStandardSettings(row);
         return { row, subject, settings, benchmark: row.benchmark };
@@ -179,7 +179,10 @@ function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[
     // Finding the knee compares the points, which a split puts on different machines.
     const hasKnee = (x === "rate" || x === "clients") && row.split?.[x] === undefined;
     const knee = hasKnee ? findKnee(points) : undefined;
-    const name = markBinding(getEngineName(row), [...subject.rows].some(findBinding));
+    const name = markBinding(
+      getEngineName(row),
+      [...subject.rows].some(({ binding }) => binding),
+    );
     // A row with `figures` was computed from a model, and so has no engine to name.
     const label = [...(row.figures ? [] : [name]), ...settingLabels].join(" ");
     const changedSettings = distinguishing

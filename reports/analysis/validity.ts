@@ -39,7 +39,7 @@ type WrongWorkKind = "wrong result" | "not durable";
 
 export const NO_COST_PROFILE = "simulated without a cost profile";
 
-/** Whether the row's nodes took no CPU time, as in all simulations of earlier releases. */
+/** Whether the row's nodes took no CPU time. */
 export function isSimulatedWithoutCosts({ target, cluster }: Row): boolean {
   return target === "sim" && cluster?.costProfile === undefined;
 }
@@ -89,7 +89,7 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   );
   if (metric.name === "settledOpsPerSec") add("compactions behind", findRemainingDebt(row));
   add("too few samples", findSampleShortage(row, metric));
-  // The rows of earlier releases lack the mark, and keep their verdicts.
+  // Only a row with the mark loses its verdict, so that stored verdicts stay valid.
   add("no cost profile", metric.kind === "rate" && row.withoutCosts && NO_COST_PROFILE);
   return problems;
 }
@@ -169,8 +169,8 @@ const READS_EXISTING_RECORDS = /^(?:workload[a-f]|mix)\b/;
 const READS_SOME_RECORDS = /^readrandom\b/;
 
 /**
- * Returns a reason if too many reads found no record, in a row of an earlier release or another
- * program. Only its name says what such a row should find, so a command that renames the workload
+ * Returns a reason if too many reads found no record, in a row whose results were not
+ * checked. Only its name says what such a row should find, so a command that renames the workload
  * stores the reason in `incomparable`.
  */
 export function findMissedReads(row: Row): string | undefined {
@@ -198,8 +198,8 @@ function computeMissedFraction({ perOperation }: Row): number {
 const DEBT_FRACTION_MAX = 0.1;
 
 /**
- * The size is measured once the engine has settled. In earlier releases that was so only in
- * `choose`, whose rows have `reopenMs`.
+ * The size is measured once the engine has settled. Without a `costsRevision`, that is so only
+ * in `choose`, whose rows have `reopenMs`.
  */
 function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
   if (name !== DISK_BYTES.name) return false;

@@ -2,7 +2,6 @@
 // per run and operation, and files with one line per event or sample. Column names
 // include the unit, and a missing value is an empty cell.
 
-import { findBinding } from "../analysis/bindings.ts";
 import { getEventBusyMs } from "../analysis/events.ts";
 import { buildComparisonSets, computeSpread, listReportSubjects } from "../analysis/groups.ts";
 import { omitComputedRows } from "../analysis/metrics/computed.ts";
@@ -357,7 +356,7 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     seed: result.seed,
     engine: row.engine,
     engineVersion: row.engineVersion,
-    binding: findBinding(row),
+    binding: row.binding,
     threads: row.threads,
     benchmark: row.benchmark,
     run: row.run,

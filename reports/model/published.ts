@@ -8,7 +8,7 @@
 
 import { z } from "zod";
 import { hashJsonValue, isRecord, roundMeasurement } from "./digest.ts";
-import { checkVersion, parseJson, ReportError } from "./document.ts";
+import { ReportError } from "./document.ts";
 import { checkDocument, type Result, type Row, resultSchema } from "./result.ts";
 
 const publisherSchema = z.object({
@@ -49,22 +49,13 @@ export function isPublished(document: unknown): boolean {
   return isRecord(document) && "columns" in document;
 }
 
-/** Throws ReportError with REPORT_JSON, REPORT_VERSION or REPORT_SCHEMA. */
-export function parsePublished(text: string, source: string): Published {
-  const document = parseJson(text, source);
-  checkVersion(document, source);
+/** Returns the result as it is stored. Throws ReportError with REPORT_VERSION or REPORT_SCHEMA. */
+export function decodePublished(document: unknown, source: string): Published {
   const { sha256, ...sealed } = checkDocument(document, fileSchema, source);
   const { published: publisher, columns, rowCount, ...others } = sealed;
   const rows = columnsToRows(columns, rowCount, source);
   const result = checkDocument({ ...others, rows }, resultSchema, source);
   return { result, publisher, isSealed: hashJsonValue(sealed) === sha256 };
-}
-
-/** Parses a result in either its full or its published form. Throws like `parsePublished`. */
-export function parseAnyResult(text: string, source: string): Result {
-  const document = parseJson(text, source);
-  if (isPublished(document)) return parsePublished(text, source).result;
-  return checkDocument(document, resultSchema, source);
 }
 
 // Columns. Paths are JSON pointers (RFC 6901) without their first slash.

@@ -7,13 +7,7 @@ import { z } from "zod";
 import { agreementSchema } from "./agreement.ts";
 import { choiceSchema } from "./choice.ts";
 import { claimSchema } from "./claims.ts";
-import {
-  checkVersion,
-  parseJson,
-  RESULT_SCHEMA_VERSION,
-  ReportError,
-  toShortLine,
-} from "./document.ts";
+import { checkVersion, RESULT_SCHEMA_VERSION, ReportError, toShortLine } from "./document.ts";
 import { environmentSchema } from "./environment.ts";
 import { explanationSchema } from "./explanation.ts";
 import { protocolSchema } from "./protocol.ts";
@@ -146,12 +140,12 @@ export const costsSchema = z.object({
 /** The measurements of one run of one benchmark on one engine. */
 const rowSchema = z.object({
   engine: z.string(),
-  /** The parts of `engine`. Earlier releases did not record them. */
+  /** The parts of `engine`; may be absent if that is only the name of an engine. */
   store: storeSchema.optional(),
   engineVersion: z.string(),
   /** Whether the store is a user's module or program, which chooses its own name and version. */
   external: z.literal(true).optional(),
-  /** The package through which the engine called its store. Earlier releases did not record it. */
+  /** The package through which the engine called its store, if there is one. */
   binding: z.string().optional(),
   /** Set if the engine is a driver, or a rival's program. Earlier releases did not record it. */
   via: z.enum(["driver", "rival"]).optional(),
@@ -537,17 +531,6 @@ export type RowFault = z.infer<typeof faultSchema>;
 export type Row = z.infer<typeof rowSchema>;
 export type Environment = z.infer<typeof environmentSchema>;
 export type Result = z.infer<typeof resultSchema>;
-
-/**
- * Parses and validates the text of a result. Unknown fields are kept, since additions are allowed
- * within a schema version, and rebuilding a report must not lose them.
- *
- * @param source name of the text in error messages, such as a file name.
- * @throws ReportError with REPORT_JSON, REPORT_VERSION or REPORT_SCHEMA; the message is one line.
- */
-export function parseResult(text: string, source = "result"): Result {
-  return checkDocument(parseJson(text, source), resultSchema, source);
-}
 
 /** Checks the version, then all fields. Throws ReportError with REPORT_VERSION or REPORT_SCHEMA. */
 export function checkDocument<T>(value: unknown, schema: z.ZodType<T>, source: string): T {

@@ -8,7 +8,7 @@
 
 import { listAgeingStudies } from "../analysis/ageing.ts";
 import { markSubjects } from "../analysis/bindings.ts";
-import { withMedianChoices } from "../analysis/choice/metrics.ts";
+import { withMedianChoices } from "../analysis/choice/stored-means.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,

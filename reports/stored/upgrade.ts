@@ -152,7 +152,7 @@ function upgradeAnswer(answer: Answer, quorumAdvice: Result["quorumAdvice"] = []
   const { text } = answer;
   return {
     ...answer,
-    ...(isUnsaid && !text.endsWith(LOSS_WARNING) && { text: text + LOSS_WARNING }),
+    ...(isUnsaid && !text.includes(LOSS_WARNING) && { text: text + LOSS_WARNING }),
     ...(text.endsWith(":") && { isList: true }),
   };
 }

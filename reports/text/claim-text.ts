@@ -12,7 +12,6 @@ import {
   type EvaluatedClaim,
   UNBOUNDED,
 } from "../model/claims.ts";
-import { findFailedCheck } from "../stored/answers.ts";
 
 function formatValue(unit: string, value: number): string {
   return value >= UNBOUNDED ? "infinity" : formatMetric(unit, value);
@@ -25,7 +24,7 @@ function formatRange(unit: string, ends: readonly number[]): string {
 /** Returns `2.04x (1.98x to 2.10x)`, or the reason why nothing was measured. */
 export function describeCase(outcome: ClaimCase, unit: string): string {
   const { measured, interval, reason } = outcome;
-  if (measured === undefined) return findFailedCheck(outcome) ?? reason ?? ABSENT;
+  if (measured === undefined) return outcome.failedCheck ?? reason ?? ABSENT;
   const value = formatValue(unit, measured);
   const range = formatRange(unit, interval ?? [measured]);
   const text = range === value ? value : `${value} (${range})`;

@@ -1,16 +1,15 @@
 // The one list of notes on results, which the terminal and the report both show.
 
 import { z } from "zod";
-import { findUnlikeFormerRows, listReportSubjects } from "../analysis/groups.ts";
+import { listReportSubjects } from "../analysis/groups.ts";
 import { findMeasuredBy } from "../analysis/measured-by.ts";
-import { formatNames } from "../format.ts";
 import type { Result, Row } from "../model/result.ts";
 import { createNote, type Note, type NoteKind, sortNotes, Weight } from "../model/row/row-notes.ts";
-import { getEngineLabel, getStore, listStoredNotes } from "../stored/rows.ts";
+import { getStore, listStoredNotes } from "../stored/rows.ts";
 import { describeRowBindings } from "./bindings-text.ts";
 import { explainCallSizes, warnOfUnusedSettings } from "./call-sizes.ts";
 import { listChoiceNotes } from "./choice/notes.ts";
-import { listCostNotes } from "./cost-notes.ts";
+import { describeGrowth } from "./cost-notes.ts";
 import { isExternalDatabase, nameSubjectEngines, shortenStoreNames } from "./names/store-names.ts";
 import { warnOfSmallEngineShare } from "./quorum/engine-share.ts";
 import { explainLostUpdates } from "./quorum/lost-updates.ts";
@@ -22,6 +21,7 @@ import {
 } from "./quorum/simulated-values.ts";
 import { describePacedRuns, warnOfStaleness } from "./quorum/warnings.ts";
 import { warnOfUnequalThreads } from "./thread-counts.ts";
+import { describeFormerCosts, warnOfFormerClients } from "./unlike-rows.ts";
 import { listRunNotes } from "./warnings.ts";
 
 /** Returns the notes without duplicates, ordered by how much each can change the answer. */
@@ -47,11 +47,12 @@ export function listNotes(results: readonly Result[], labels: readonly string[] 
   const all = sortNotes([
     ...own,
     ...warnOfDifferences(results).map((text) => createNote("not-comparable", text)),
-    ...warnOfFormerClients(results).map((text) => createNote("not-comparable", text)),
+    ...warnOfFormerClients(results),
     ...warnOfUnequalThreads(rows, by).map((text) => createNote("threads", text)),
     ...warnOfLogMapping(results).map((text) => createNote("not-comparable", text)),
     ...describeModels(rows).map((text) => createNote("simulation", text)),
-    ...listCostNotes(rows),
+    ...describeGrowth(rows),
+    ...describeFormerCosts(rows),
     ...describeRowBindings(rows).map((text) => createNote("binding", text)),
     ...(lostUpdates === undefined ? [] : [createNote("lost-updates", lostUpdates)]),
     ...warnOfUnusedSettings(rows, by).map((text) => createNote("workload", text)),
@@ -147,16 +148,6 @@ function explainAbbreviations(results: readonly Result[]): Note[] {
   // A single one is what the user has just typed.
   const kind = abbreviated.length > 1 ? "names" : "method";
   return abbreviated.map(([key, { name }]) => createNote(kind, `${name} is ${key}`));
-}
-
-function warnOfFormerClients(results: readonly Result[]): string[] {
-  const rows = [...findUnlikeFormerRows(results)];
-  if (rows.length === 0) return [];
-  const names = formatNames([...new Set(rows.map(getEngineLabel))]);
-  return [
-    `An earlier release ran the clients of ${names} differently, so those runs are not compared ` +
-      "with the newer ones; measure them again.",
-  ];
 }
 
 /**

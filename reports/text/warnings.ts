@@ -22,6 +22,7 @@ import { listMergeWarnings } from "./merge-warnings.ts";
 import { createRunNamer } from "./names/run-names.ts";
 import { shortenStoreNames } from "./names/store-names.ts";
 import { warnOfUnreachableNodes } from "./quorum/unreachable-nodes.ts";
+import { warnOfCountedFailures } from "./unlike-rows.ts";
 
 type RowName = ReturnType<typeof createRunNamer>;
 
@@ -49,7 +50,7 @@ export function listRunNotes(result: Result, showsAnswers = true): Note[] {
   const hasShortRunNote = typedNotes.some(({ kind }) => kind === "short-run");
   const explainDurability = ({ benchmark, stats, durabilityNote }: Row) => {
     const isInAnswer = showsAnswers && listScratchOnly(choices[benchmark]?.rows ?? []).length > 0;
-    // Earlier releases stored the note in rows without writes too.
+    // The note is about writes, so it says nothing about a row without any.
     return isInAnswer || stats.writes === 0 ? [] : (durabilityNote ?? []);
   };
   const byKind: readonly (readonly [NoteKind, readonly string[]])[] = [
@@ -259,14 +260,8 @@ function warnOfErrors(result: Result, rowName: RowName): string[] {
     const explanation = first === undefined ? "" : `, first error: ${toSingleLine(first)}`;
     return `${rowName(row)} (${formatCount(row.errors)}${explanation})`;
   });
-  const old = rows.filter(({ succeeded }) => succeeded === undefined).map(rowName);
-  const explanation = "their throughput and latencies include failed operations";
-  return [
-    `Operations failed: ${descriptions.join(", ")}.`,
-    ...(old.length === 0
-      ? []
-      : [`Measured by an older release: ${old.join(", ")}; ${explanation}.`]),
-  ];
+  const failed = `Operations failed: ${descriptions.join(", ")}.`;
+  return [failed, ...warnOfCountedFailures(rows, rowName)];
 }
 
 function warnOfShortRuns(result: Result): string[] {

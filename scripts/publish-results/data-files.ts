@@ -4,8 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import { parseAnyResult } from "../../reports/stored/read.ts";
 import { getDataPath, type PublishedExperiment, RESULTS_DIR } from "./result-tables.ts";
 
 /** The facts about a measurement that a result does not record. */

@@ -15,14 +15,14 @@ import { mergeRuns, toRunSet } from "../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../bench/methods/gate/verdict/evaluation.ts";
 import { parseMetricRequest } from "../../bench/methods/gate/verdict/metric-request.ts";
+import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
+import type { Result, Row } from "../../reports/model/result.ts";
+import { createNote } from "../../reports/model/row/row-notes.ts";
 import {
   getClientMethod,
   hasFormerClients,
   listUnlikeFormerRows,
-} from "../../reports/analysis/client-method.ts";
-import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
-import type { Result, Row } from "../../reports/model/result.ts";
-import { createNote } from "../../reports/model/row/row-notes.ts";
+} from "../../reports/stored/client-method.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
 import { createSiteResult, TestSite } from "./addons/publish/results.ts";

@@ -18,8 +18,8 @@ import {
   listReportSubjects,
 } from "../../reports/analysis/groups.ts";
 import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
-import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
+import { parsePublished } from "../../reports/stored/read.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {

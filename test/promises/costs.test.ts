@@ -4,7 +4,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { parseResult, type Result } from "../../reports/model/result.ts";
+import type { Result } from "../../reports/model/result.ts";
+import { parseResult } from "../../reports/stored/read.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli, fakeCli } from "../bench/cli/run-cli.ts";
 import { writeCostProfile } from "../support/cost-profile.ts";

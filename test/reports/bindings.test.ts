@@ -4,10 +4,10 @@ import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
 import { formatChartPointsCsv } from "../../reports/addons/charts/chart-points.ts";
 import { summariseResult } from "../../reports/addons/publish/summary.ts";
-import { findBinding } from "../../reports/analysis/bindings.ts";
 import { formatMediansCsv, formatRowsCsv } from "../../reports/files/csv.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { ChartSpec } from "../../reports/page/chart-spec.ts";
+import { upgradeResult, upgradeRow } from "../../reports/stored/upgrade.ts";
 import { createSiteResult } from "../bench/addons/publish/results.ts";
 import { makeRow } from "./fixture.ts";
 
@@ -17,7 +17,7 @@ const CLUSTER = { nodes: 3 } as Row["cluster"];
 function createResult(fields: Partial<Row>): Result {
   const result = createSiteResult({ day: 1, rates: { lsm: 100, sqlite: 200 } });
   const rows = result.rows.map((row) => (row.engine === "lsm" ? row : { ...row, ...fields }));
-  return { ...result, rows };
+  return upgradeResult({ ...result, rows });
 }
 
 const OLD = createResult({ engineVersion: "SQLite 3.50.0" });
@@ -33,7 +33,7 @@ test.each<[Partial<Row>, string | undefined]>([
   [{ engine: "lmdb-native", engineVersion: "lmdb 0.9" }, undefined],
   [{ engine: "constructor" }, undefined],
 ])("the binding of a row with %o is %s", (fields, expected) => {
-  expect(findBinding({ ...ROW, ...fields })).toBe(expected);
+  expect(upgradeRow({ ...ROW, ...fields }).binding).toBe(expected);
 });
 
 test.each([OLD, NEW])("CSV files keep the name, and end with the binding (%#)", (result) => {

@@ -11,6 +11,7 @@ import type {
   Result,
   Row,
 } from "../../reports/model/result.ts";
+import { upgradeRow } from "../../reports/stored/upgrade.ts";
 
 export interface RowOptions {
   readonly engine?: string;
@@ -111,7 +112,8 @@ export function makeRow(options: RowOptions = {}): Row {
     intervalCount: options.intervals ?? 6,
     warmupIntervals,
   });
-  return {
+  // The upgrade derives `store` from a key such as `lsm x3 n3`, and the kinds of the notes.
+  return upgradeRow({
     engine,
     engineVersion: "1.2.3",
     benchmark,
@@ -145,7 +147,7 @@ export function makeRow(options: RowOptions = {}): Row {
       userBytesWritten: 1024 * operations,
     },
     ...options.over,
-  };
+  });
 }
 
 /** Returns a copy of the row in which every operation failed. */

@@ -5,8 +5,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { printResult } from "../../bench/cli/terminal/print-result.ts";
-import { parseResult, type Result } from "../../reports/model/result.ts";
+import type { Result } from "../../reports/model/result.ts";
 import { reportHtml } from "../../reports/page/report-page.ts";
+import { parseResult } from "../../reports/stored/read.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { RELEASES, unpackRelease } from "../promises/releases.ts";
 import { expectRecorded } from "../support/recorded.ts";
@@ -33,7 +34,7 @@ test("the results of 081efee read as recorded", () => {
   for (const name of ["choose", "first", "quorum"]) {
     const file = path.join(dir, "results", name, "result.json");
     const result = parseResult(fs.readFileSync(file, "utf8"));
-    expect(result.rows[0]).not.toHaveProperty("store");
+    expect(JSON.parse(fs.readFileSync(file, "utf8")).rows[0]).not.toHaveProperty("store");
     expectRecorded(`test/reports/outputs/${name}-page.txt`, readPage(result));
     if (result.choices === undefined)
       expectRecorded(`test/reports/outputs/${name}-terminal.txt`, readTerminal(result));

@@ -11,6 +11,12 @@ describe("checkText", () => {
     expect(check("Addresses such as https://example.org/home/page are fine.\n")).toEqual([]);
   });
 
+  test("analysis and renderers do not speak of releases, whereas the upgrade does", () => {
+    const count = (path: string) => checkText(path, "// Earlier releases lack it.\n").length;
+    const paths = ["reports/page/a.ts", "reports/analysis/a.ts", "reports/stored/upgrade.ts"];
+    expect(paths.map(count)).toEqual([1, 1, 0]);
+  });
+
   const bad: Record<string, string> = {
     "a fix-me marker": joinForbiddenText("// FIX", "ME: later"),
     "a to-do marker": joinForbiddenText("// TO", "DO(me) later"),

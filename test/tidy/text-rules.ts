@@ -9,6 +9,8 @@ interface LineRule {
   readonly message: string;
   /** Matches the paths of files that are exempt from the rule. */
   readonly except?: RegExp;
+  /** Matches the paths of the files that the rule is about. Default: all. */
+  readonly only?: RegExp;
 }
 
 // The patterns are written so that they do not match their own source.
@@ -41,6 +43,13 @@ const LINE_RULES: readonly LineRule[] = [
     pattern: /"resolved": "https?:/,
     message: "URL in the lock file; run npm with omit-lockfile-registry-resolved=true",
   },
+  {
+    pattern: /\b(?:earl(?:y|ier)|old(?:er)?|former) releases?\b/i,
+    message: "a rule for old results; put it into reports/stored/upgrade.ts",
+    only: /^reports\/(?:analysis|files|page|text)\//,
+    // No upgrade can make unlike rows comparable, or replace the values behind a stored verdict.
+    except: /\/(?:revisions|unlike-rows|stored-means)\.ts$/,
+  },
 ];
 
 /** Applies the line rules, and checks that the file ends with a newline. */
@@ -51,8 +60,8 @@ export function checkText(path: string, text: string): Problem[] {
     problems.push({ path, line: lines.length, message: "missing newline at end of file; add one" });
   }
   lines.forEach((line, index) => {
-    for (const { pattern, message, except } of LINE_RULES) {
-      if (pattern.test(line) && !except?.test(path))
+    for (const { pattern, message, except, only } of LINE_RULES) {
+      if (pattern.test(line) && !except?.test(path) && only?.test(path) !== false)
         problems.push({ path, line: index + 1, message });
     }
   });

@@ -21,9 +21,10 @@ import {
 } from "../../../reports/analysis/metrics/metrics.ts";
 import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import type { ChartPaths } from "../../../reports/model/commands/written-files.ts";
-import { parseResult, type Result } from "../../../reports/model/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
 import { createMetricCharts, reportCharts } from "../../../reports/page/report-page.ts";
+import { parseResult } from "../../../reports/stored/read.ts";
 import { quoteInput } from "../../../workloads/nearest.ts";
 import { guardCommandOutputs } from "../../cli/command-outputs.ts";
 import type { CliContext } from "../../cli/context.ts";

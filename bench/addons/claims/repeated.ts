@@ -17,7 +17,6 @@ import {
   comparePairs,
   roundValue,
 } from "../../../reports/analysis/agreement.ts";
-import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -43,6 +42,7 @@ import { formatNames } from "../../../reports/format.ts";
 import type { Agreement, RepeatedSet } from "../../../reports/model/agreement.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { describeClientChange, getClientMethod } from "../../../reports/stored/client-method.ts";
 import { getConditionsKey } from "../../../reports/stored/conditions.ts";
 import { formatCounts } from "../../../reports/text/agreement-text.ts";
 import { describeFaultSurvival } from "../../../reports/text/survival.ts";

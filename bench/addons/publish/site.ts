@@ -47,9 +47,10 @@ import {
 } from "../../../reports/model/commands/publish.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../../reports/model/document.ts";
-import { type Published, parsePublished } from "../../../reports/model/published.ts";
+import type { Published } from "../../../reports/model/published.ts";
 import { buildChartScript } from "../../../reports/page/page.ts";
 import { NOWHERE, redactForSite } from "../../../reports/redaction/redactor.ts";
+import { parsePublished } from "../../../reports/stored/read.ts";
 import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../../measure/steadiness/change-points.ts";
 import { makeFolders } from "../../system/data-dir.ts";
 import { readInput } from "../../system/input/input-file.ts";

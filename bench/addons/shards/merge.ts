@@ -8,9 +8,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { describeClientChange, getClientMethod } from "../../../reports/analysis/client-method.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
+import { describeClientChange, getClientMethod } from "../../../reports/stored/client-method.ts";
 import { getConditionsKey, getMachineKey } from "../../../reports/stored/conditions.ts";
+import { upgradeRow } from "../../../reports/stored/upgrade.ts";
 import { listFaultCommands } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { Provenance, Session } from "../../run/benchmark.ts";
@@ -68,7 +69,7 @@ export function mergeShards(
     return attempt ?? [];
   });
   entries.sort((a, b) => a.index - b.index);
-  const rows = entries.map(({ row, session }) => ({ ...row, machine: session.machine! }));
+  const rows = entries.map(({ row, session }) => upgradeRow({ ...row, machine: session.machine! }));
   checkVersions(rows);
   checkMergeFolder(out, rows, spec);
   const runByIndex = new Map(runs.map((run) => [run.index, run]));

@@ -3,9 +3,9 @@
 import fs from "node:fs";
 import path from "node:path";
 import { formatCommand } from "../../../reports/format.ts";
-import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import { parseAnyResult } from "../../../reports/stored/read.ts";
 import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { readResultInput } from "../../system/input/input-file.ts";

@@ -2,11 +2,11 @@
 // differently. Only the affected metrics lose their verdict, so the others of an older baseline or
 // history are still checked.
 
-import { describeClientChange, findClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
   describeDefinitionChange,
   type MetricDefinition,
 } from "../../../reports/analysis/metrics/revisions.ts";
+import { describeClientChange, findClientMethod } from "../../../reports/stored/client-method.ts";
 import { GateError } from "./gate-error.ts";
 
 interface Measured {

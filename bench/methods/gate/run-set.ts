@@ -3,7 +3,6 @@
 // A run set is read from a result or from a baseline file, which stores only this data.
 
 import { type AdapterRevisions, listAdapterRevisions } from "../../../reports/analysis/bindings.ts";
-import { getClientMethod } from "../../../reports/analysis/client-method.ts";
 import {
   buildComparisonSets,
   computeSpread,
@@ -40,6 +39,7 @@ import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { listLibraryConditions } from "../../../reports/model/row/library.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
+import { getClientMethod } from "../../../reports/stored/client-method.ts";
 import { listRowConditions, omitNewerProperties } from "../../../reports/stored/conditions.ts";
 import {
   formatCostsCondition,

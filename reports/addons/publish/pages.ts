@@ -2,7 +2,6 @@
 // all its results. A result's `standings` are its rankings, one per question, and `makerOf` lists
 // the stores that its publisher develops.
 
-import { describeClientChange } from "../../analysis/client-method.ts";
 import { formatCommand, formatInstant, formatNanoseconds, formatRate } from "../../format.ts";
 import type { SiteSettings } from "../../model/commands/publish.ts";
 import type { Result } from "../../model/result.ts";
@@ -11,6 +10,7 @@ import { html, type Markup, renderNote, renderPanel } from "../../page/html/mark
 import { renderTable } from "../../page/html/table.ts";
 import { renderAgreement } from "../../page/sections/agreement-section.ts";
 import { renderClaimsSection } from "../../page/sections/claims-section.ts";
+import { describeClientChange } from "../../stored/client-method.ts";
 import { labelWorkload } from "../../text/names/workload-names.ts";
 import { NO_THROUGHPUT_NOTE, showsThroughput } from "../../text/quorum/simulated-values.ts";
 import {

@@ -7,17 +7,16 @@
 
 import { getResultAddress } from "../../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../../analysis/agreement.ts";
-import { findBinding, markSubjects } from "../../analysis/bindings.ts";
+import { markSubjects } from "../../analysis/bindings.ts";
 import { findLossBound } from "../../analysis/choice/lead.ts";
-import { withMedianChoices } from "../../analysis/choice/metrics.ts";
 import {
   findDurabilityOverride,
   findRivalEngines,
   listNotMeasured,
   listPossibleBest,
 } from "../../analysis/choice/rivals.ts";
+import { withMedianChoices } from "../../analysis/choice/stored-means.ts";
 import { computeRerunVerdict } from "../../analysis/claim-verdicts.ts";
-import { type ClientMethod, getClientMethod } from "../../analysis/client-method.ts";
 import {
   buildComparisonSets,
   type ComparisonSet,
@@ -42,6 +41,7 @@ import type { Choice } from "../../model/choice.ts";
 import { hashJsonValue } from "../../model/digest.ts";
 import type { Published } from "../../model/published.ts";
 import type { Environment, Result, Row } from "../../model/result.ts";
+import { type ClientMethod, getClientMethod } from "../../stored/client-method.ts";
 import { getConditionsKey, getMachineKey } from "../../stored/conditions.ts";
 import { describeLeadObstacle, formatStoredChoice } from "../../text/choice/answer.ts";
 import { explainRivals, formatEngineLabel, formatFactor } from "../../text/choice/sentences.ts";
@@ -400,7 +400,7 @@ function formatCsvLines(
         ...[row.run, row.records, row.valueBytes, row.concurrency, row.operations, row.errors],
         ...[row.opsPerSec, row.settled?.opsPerSec, p50, p99, p999, max],
         ...[row.costs?.cpuNs, row.costs?.peakAnonymousBytes, row.stats.diskBytes, problem],
-        findBinding(row),
+        row.binding,
       ];
       return formatCsv([cells]);
     });

@@ -81,7 +81,7 @@ export function findChoiceLead(choice: Omit<Choice, "starts">): ChoiceLead | und
 
 /**
  * Returns how many times better one engine was than another. It is undefined at different
- * durability levels, for equivalent engines, and where an earlier release stored no ratio.
+ * durability levels, for equivalent engines, and where the choice has no ratio.
  */
 export function findPairLead(
   { rows, pairs, inconclusive = [] }: RankedChoice,

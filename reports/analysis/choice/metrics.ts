@@ -2,9 +2,7 @@
 
 import { formatMemory, formatRate } from "../../format.ts";
 import type { Choice, ChoiceRow } from "../../model/choice.ts";
-import type { Result, Row } from "../../model/result.ts";
-import { isRateStated } from "../../stored/answers.ts";
-import { findBinding } from "../bindings.ts";
+import type { Row } from "../../model/result.ts";
 import { mapsItsData } from "../metrics/costs.ts";
 import { findDriverShare } from "../metrics/driver-share.ts";
 import {
@@ -75,50 +73,6 @@ export function isBasedOn(choice: Choice, row: ChoiceRow, trials: readonly Row[]
   return Math.abs(computeStoredRate(choice, trials) / (row.opsPerSec ?? 0) - 1) <= 1e-3;
 }
 
-/**
- * Replaces the values in the choices of earlier releases with the medians that the rest of a page
- * shows, and adds their bindings. The verdicts and the answer stay as they were stored.
- */
-export function withMedianChoices(result: Result): Result {
-  if (result.choices === undefined) return result;
-  const choices = Object.entries(result.choices).map(([workload, choice]) => {
-    const trials = listChoiceTrials(result.rows, workload);
-    const rows = choice.rows.map((row) => {
-      const binding = trials.flatMap(
-        (each) => (each.engine === row.engine && findBinding(each)) || [],
-      )[0];
-      return binding === undefined ? row : { ...row, binding };
-    });
-    return [workload, convertToMedians({ ...choice, rows }, trials)];
-  });
-  return { ...result, choices: Object.fromEntries(choices) };
-}
-
-const STORED_RATE_NOTE = "That rate is the geometric mean of the trials; the tables show medians.";
-
-function convertToMedians(choice: Choice, trials: readonly Row[]): Choice {
-  const getTrials = ({ engine }: ChoiceRow) => trials.filter((row) => row.engine === engine);
-  const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
-  const hasTrials = measured.every((row) => isBasedOn(choice, row, getTrials(row)));
-  if (choice.aggregation === "median" || !hasTrials) return choice;
-  const rows = choice.rows.map((row) => {
-    return measured.includes(row) ? { ...row, ...summarizeRuns(getTrials(row)) } : row;
-  });
-  const findRow = (name?: string) => rows.find(({ engine }) => engine === name);
-  const text = choice.answer.text + (isRateStated(choice) ? ` ${STORED_RATE_NOTE}` : "");
-  // The points under the first memory limit come from the same trials.
-  const curve = choice.curve?.map((point, _, [first]) => {
-    const row = point.memoryBytes === first!.memoryBytes ? findRow(point.engine) : undefined;
-    const { opsPerSecBusy: opsPerSec, deviceBytesReadPerOperation: deviceBytesRead } = row ?? {};
-    return {
-      ...point,
-      ...(opsPerSec && { opsPerSec }),
-      ...(deviceBytesRead && { deviceBytesRead }),
-    };
-  });
-  return { ...choice, aggregation: "median", answer: { ...choice.answer, text }, rows, curve };
-}
-
 export interface ChoiceColumn {
   /** The title, split into lines to keep the column narrow. */
   readonly title: readonly string[];
@@ -171,23 +125,15 @@ const COLUMNS: readonly ChoiceColumn[] = [
   },
   defineColumn("cpu", (row) => row.cpuNsPerOperation),
   {
-    ...defineColumn("deviceBytesReadPerOperation", readPerOperation),
+    ...defineColumn("deviceBytesReadPerOperation", (row) => row.deviceBytesReadPerOperation),
     title: ["Read from", "device per", "operation"],
     // Less than half a byte would be displayed as 0.
-    isInformative: (row) => (readPerOperation(row) ?? 0) >= 0.5,
+    isInformative: (row) => (row.deviceBytesReadPerOperation ?? 0) >= 0.5,
   },
   defineColumn("peakDiskBytes", (row) => row.peakDiskBytes),
   defineColumn("deviceWriteAmplification", (row) => row.writeAmplification),
   defineColumn("reopen", ({ reopenMs }) => (reopenMs === undefined ? undefined : reopenMs * 1e6)),
 ];
-
-function readPerOperation(row: ChoiceRow): number | undefined {
-  const { deviceBytesReadPerOperation, deviceBytesRead, operations } = row;
-  // Earlier releases stored only the totals.
-  const pooled =
-    operations && deviceBytesRead !== undefined ? deviceBytesRead / operations : undefined;
-  return deviceBytesReadPerOperation ?? pooled;
-}
 
 /**
  * Whether any requirement of these rows sets a limit on the column's metric. Stored results call

@@ -47,7 +47,7 @@ function computeMeanDiskBytes(row: Row): number | undefined {
 
 /**
  * Returns the rows with the space amplification that the stored claims were evaluated with, so that
- * a result of an earlier release can still be checked and published.
+ * they can be checked and published with their own method.
  */
 export function listRowsAsEvaluated({ rows, claims = [] }: Result): readonly Row[] {
   if (claims.every(({ method = 1 }) => method >= WEIGHTED_METHOD_MIN)) return rows;

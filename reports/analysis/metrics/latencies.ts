@@ -50,8 +50,8 @@ export function isAllFailed(row: Row): boolean {
 }
 
 /**
- * Returns an error text for a row that has operations but no elapsed time. Earlier releases, which
- * did not check the clock, wrote such rows without setting `failure`.
+ * Returns an error text for a row that has operations but no elapsed time. It has no rate,
+ * whether or not it has a `failure`.
  */
 export function findMissingTime({ operations, elapsedNs, target }: Row): string | undefined {
   const isMissing = operations > 0 && elapsedNs <= 0 && target !== "sim";

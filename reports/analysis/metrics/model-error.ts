@@ -2,7 +2,7 @@
 
 import type { ModelError, UsedProfile } from "../../model/cost-profile.ts";
 
-/** Returns the error of a simulated run. A result of an earlier release keeps the one it quoted. */
+/** Returns the error of a simulated run. The error of the fit stands in if none was measured. */
 export function getModelError({ independentError, error }: UsedProfile): ModelError {
   return independentError ?? error;
 }

@@ -21,7 +21,7 @@ import {
 export interface QuorumCandidate {
   readonly line: QuorumLine;
   readonly name: string;
-  /** Undefined without requirements, and in the results of earlier releases. */
+  /** Undefined without requirements, or if the result has no `quorumAdvice`. */
   readonly checked: CheckedSetting | undefined;
   /** Undefined for a simulation without a cost profile. */
   readonly opsPerSec: number | undefined;

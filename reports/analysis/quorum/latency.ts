@@ -19,7 +19,7 @@ export const OPERATIONS_BY_SIDE = {
 interface RequestMedians {
   readonly readLatencyNs: { readonly p50: number };
   readonly writeLatencyNs: { readonly p50: number };
-  /** From 0 to 1. Default: 0.5, since earlier releases weighted both sides equally. */
+  /** From 0 to 1. Default: 0.5. */
   readonly readShare?: number | undefined;
 }
 

@@ -1,10 +1,8 @@
 // The output of `engines --suite faults`: the state of each engine's store after each fault.
 
 import { z } from "zod";
-import { parseJson } from "../document.ts";
 import { environmentSchema } from "../environment.ts";
 import { FAULT_NAMES } from "../fault-kinds.ts";
-import { checkDocument, type Result, resultSchema } from "../result.ts";
 
 /** The outcomes that count as incorrect behaviour in any engine. */
 export const INCORRECT_OUTCOMES = [
@@ -75,18 +73,6 @@ export const faultResultSchema = z.object({
 
 export type FaultRow = z.infer<typeof faultRowSchema>;
 export type FaultResult = z.infer<typeof faultResultSchema>;
-
-/**
- * Parses either a fault suite result or an ordinary result.
- * @throws ReportError like `parseResult`
- */
-export function parseDocument(text: string, source: string): Result | FaultResult {
-  const value = parseJson(text, source);
-  const isFaults = (value as { kind?: unknown } | null)?.kind === "faults";
-  return isFaults
-    ? checkDocument(value, faultResultSchema, source)
-    : checkDocument(value, resultSchema, source);
-}
 
 export function hasViolations({ violations = 0 }: FaultRow): boolean {
   return violations > 0;

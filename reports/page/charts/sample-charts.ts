@@ -199,7 +199,7 @@ export function createSizeChart(set: ComparisonSet): LineChart | undefined {
   );
 }
 
-/** Earlier releases sampled only the memory that an engine reports, and few engines do. */
+/** Prefers the measured memory to that which an engine reports, as few engines do. */
 function getMemoryPoints(row: Row): Points {
   const { peakAnonymousBytes = 0, engineMemoryBytes = peakAnonymousBytes } = row.costs ?? {};
   const measured = getSamplePoints(row, "anonymousBytes", peakAnonymousBytes - engineMemoryBytes);

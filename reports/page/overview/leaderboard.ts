@@ -88,7 +88,7 @@ export interface Lead {
   readonly margin: Margin | undefined;
   /** The evidence: `4 trials of each`. */
   readonly runs: string;
-  /** The probability of a wrong verdict; unknown for recommendations of earlier releases. */
+  /** The probability of a wrong verdict; undefined if the choice does not record it. */
   readonly errorRate: number | undefined;
   /** The number of trials of each engine, if they were in a race. */
   readonly trials?: readonly number[];

@@ -13,7 +13,6 @@ import { guaranteesFreshReads } from "../../analysis/quorum/quorums.ts";
 import { ABSENT, formatDigits, formatNanoseconds, formatRate } from "../../format.ts";
 import type { Result } from "../../model/result.ts";
 import type { Note } from "../../model/row/row-notes.ts";
-import { isAnswerList } from "../../stored/rows.ts";
 import { splitSentences } from "../../text/layout/wrap.ts";
 import { explainWithheldVerdict } from "../../text/left-out-text.ts";
 import { describeFreshLeader } from "../../text/quorum/leader-text.ts";
@@ -64,7 +63,7 @@ export function renderQuorumAnswer(
   });
   const headline =
     only?.answer !== undefined
-      ? { sentence: only.answer.text + describeFormerRisk(only), tiles }
+      ? { sentence: only.answer.text, tiles }
       : levels !== undefined
         ? { sentence: [...levels.sentences, ...levels.notes].join(" "), tiles: [] }
         : isAboutQuorums
@@ -113,14 +112,6 @@ function summarizeRanking(
     : undefined;
 }
 
-/** The answers of earlier releases mention the loss of writes only among their details. */
-function describeFormerRisk({ quorumAdvice = [] }: Result): string {
-  const [{ caveats, settings = [] } = {}, other] = quorumAdvice;
-  const best = settings.find(({ status }) => status === "recommended");
-  const isUnsaid = other === undefined && caveats === undefined && best?.isDurable === false;
-  return isUnsaid ? " It can lose acknowledged writes." : "";
-}
-
 /** @param top present if this is the first screen of the report */
 function renderAnswerBody(
   candidates: readonly QuorumCandidate[],
@@ -138,7 +129,7 @@ function renderAnswerBody(
   const stored = (answer?.about ?? []).filter((text) => {
     return text !== required && notes.every((note) => note.text !== text);
   });
-  const isList = answer !== undefined && isAnswerList(answer);
+  const isList = answer?.isList;
   const lines = candidates.map(({ line }) => line);
   const rows = lines.flatMap((line) => line.rows);
   const closedLoop = lines[0] && describeClosedLoop(rows, lines[0].subject.measuredBy);

@@ -60,7 +60,7 @@ function createMemoryChart(
   const toSingleRunSpread = (value: number | undefined) => {
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
   };
-  // Earlier releases recorded only the rate without compactions.
+  // All points of a chart must have the same kind of rate.
   const isSettled = curve.every(({ settledOpsPerSec }) => settledOpsPerSec !== undefined);
   const settledScope = mayOweCompactions(rows) ? "after settling" : "compactions included";
   const scope = isSettled ? settledScope : "without compactions";

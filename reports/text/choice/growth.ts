@@ -42,7 +42,7 @@ function formatRange(range: readonly number[], format: Format): string {
   return [...new Set(range.map((end) => format(end)))].join(" to ");
 }
 
-/** @param range absent in results of earlier releases */
+/** @param range the confidence interval, if the result has one */
 function formatSlope(
   slope: number,
   range: readonly [number, number] | undefined,

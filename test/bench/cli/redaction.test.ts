@@ -12,7 +12,7 @@ import { hashEngine, identifyEngine } from "../../../bench/run/checks/users-engi
 import { identifyCluster } from "../../../bench/run/rounds/shared-cluster.ts";
 import { formatPublishedResult } from "../../../reports/addons/publish/published-text.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
-import { parseResult } from "../../../reports/model/result.ts";
+import { parseResult } from "../../../reports/stored/read.ts";
 import { createFakeExecutor } from "../../support/fake-executor.ts";
 import { type CliOutput, cliWith, fakeCli } from "./run-cli.ts";
 

@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openTrace, planDraw } from "../../../bench/system/input/trace-source.ts";
-import { parseResult } from "../../../reports/model/result.ts";
+import { parseResult } from "../../../reports/stored/read.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { cli, inProcessCli } from "../cli/run-cli.ts";
 

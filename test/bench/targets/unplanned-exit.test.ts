@@ -4,7 +4,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { parseResult } from "../../../reports/model/result.ts";
+import { parseResult } from "../../../reports/stored/read.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { findDescendants } from "../../support/process-tree.ts";
 import { newDir } from "../cli/new-dir.ts";

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { upgradeResult } from "../../../reports/stored/upgrade.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 /** The values that a run had for the settings that its experiment varies. */
@@ -13,7 +14,7 @@ function createRowWithFactors(factors: Factors, over: Partial<Row> = {}): Row {
 }
 
 function findRowSweeps(rows: readonly Row[], over: Partial<Result> = {}) {
-  return findSweeps(listReportSubjects([makeResult(rows, over)], [""]));
+  return findSweeps(listReportSubjects([upgradeResult(makeResult(rows, over))], [""]));
 }
 
 /**

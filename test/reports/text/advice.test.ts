@@ -10,9 +10,10 @@ import { COMMANDS } from "../../../bench/cli/commands.ts";
 import { printResult } from "../../../bench/cli/terminal/print-result.ts";
 import { experimentJsonSchema } from "../../../bench/spec/experiment-file.ts";
 import { findMeasuredBy, type MeasuringCommand } from "../../../reports/analysis/measured-by.ts";
-import { parseResult, type Result } from "../../../reports/model/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { addNotes, createNote } from "../../../reports/model/row/row-notes.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
+import { parseResult } from "../../../reports/stored/read.ts";
 import {
   ADVISED_SETTINGS,
   type AdvisedSetting,

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { renderProblemNote } from "../../../reports/page/html/problem-note.ts";
+import { upgradeResult } from "../../../reports/stored/upgrade.ts";
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { stateSetVerdict } from "../../../reports/text/verdict-text.ts";
 import { makeResult, makeRow } from "../fixture.ts";
@@ -35,5 +36,7 @@ test.each([
   [{ reason: "not comparable: not durable: a" }, "not durable: a"],
   [{ reason: `run 1 failed: ${IMITATION}` }, `run 1 failed: ${IMITATION}`],
 ])("the undecided claim %j is described as %s", (fields, text) => {
-  expect(describeCase({ verdict: "undecided", ...fields }, "times")).toBe(text);
+  const claims = [{ claim: "a > b", unit: "times", verdict: "undecided" as const, ...fields }];
+  const [claim] = upgradeResult(makeResult([], { claims })).claims!;
+  expect(describeCase(claim!, "times")).toBe(text);
 });

@@ -8,13 +8,11 @@ import { Command } from "commander";
 import { saveDerivedFile, saveFile } from "../../../../engines/storage/save-file.ts";
 import { type HistogramPaths, nameResultFiles } from "../../../../reports/files/write.ts";
 import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
-import {
-  type FaultResult,
-  parseDocument,
-} from "../../../../reports/model/commands/fault-result.ts";
+import type { FaultResult } from "../../../../reports/model/commands/fault-result.ts";
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
+import { parseDocument } from "../../../../reports/stored/read.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";

@@ -7,11 +7,11 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
-import { findClientMethod } from "../../../../reports/analysis/client-method.ts";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
 import type { FailedOperations } from "../../../../reports/model/baseline.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
+import { findClientMethod } from "../../../../reports/stored/client-method.ts";
 import {
   isCostsCondition,
   isOperationsCondition,

@@ -7,8 +7,8 @@ import {
   formatClaimsTable,
 } from "../../../../bench/cli/terminal/claims-text.ts";
 import { formatPublishedResult } from "../../../../reports/addons/publish/published-text.ts";
-import { parsePublished } from "../../../../reports/model/published.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
+import { parsePublished } from "../../../../reports/stored/read.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";

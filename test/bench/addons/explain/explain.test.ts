@@ -7,7 +7,7 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type ExecuteTrial, executeTrial } from "../../../../bench/run/execute-trial.ts";
 import { formatPublishedResult } from "../../../../reports/addons/publish/published-text.ts";
-import { parseResult } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { fingerprintFolder } from "../../../support/fingerprint.ts";
 import { cli, cliWith } from "../../cli/run-cli.ts";

@@ -5,7 +5,7 @@ import { updateClaims } from "../../../../bench/addons/claims/reevaluate.ts";
 import { findClaimContradictions } from "../../../../bench/addons/publish/validate-claims.ts";
 import { formatPublishedResult } from "../../../../reports/addons/publish/published-text.ts";
 import type { EvaluatedClaim } from "../../../../reports/model/claims.ts";
-import { parsePublished } from "../../../../reports/model/published.ts";
+import { parsePublished } from "../../../../reports/stored/read.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
 /** One simulated run for each of two engines and two value sizes. */

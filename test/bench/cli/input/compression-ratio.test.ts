@@ -9,7 +9,7 @@ import { getSingleRun } from "../../../../bench/plan/combinations.ts";
 import { partSchema } from "../../../../bench/spec/table.ts";
 import { toSharedWorkload } from "../../../../bench/targets/run-target.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
-import { parseResult } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { measureCompression } from "../../../../workloads/compression.ts";
 import { repeatFirstTrials } from "../../../support/repeated-trials.ts";
 import { countedCli } from "../counted-cli.ts";

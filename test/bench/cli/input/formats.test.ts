@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { summarizeLog } from "../../../../reports/addons/hlog/log-summary.ts";
-import { parseResult } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { cli } from "../run-cli.ts";
 
 const WORKLOAD_ARGS = ["--engine", "memory", "--preset", "workloada", "-p", "recordcount=500"];

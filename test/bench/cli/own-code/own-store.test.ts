@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { parseResult } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { runProgram } from "../../../support/run-program.ts";
 import { cli } from "../run-cli.ts";
 

@@ -10,7 +10,8 @@ import { toRunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { evaluateRunSets } from "../../../../bench/methods/gate/verdict/evaluation.ts";
 import { statFiles } from "../../../../bench/run/journal/resume.ts";
-import { parseResult, type Result } from "../../../../reports/model/result.ts";
+import type { Result } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
 import { cliWith, fakeCli } from "../../cli/run-cli.ts";
 

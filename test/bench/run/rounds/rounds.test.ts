@@ -13,7 +13,8 @@ import { planSharedTrials } from "../../../../bench/plan/rounds.ts";
 import { chargeCatchUp, waitForCatchUp } from "../../../../bench/run/rounds/catch-up.ts";
 import { poolRows } from "../../../../bench/run/rounds/pool-rows.ts";
 import type { Spec } from "../../../../bench/spec/fields.ts";
-import { parseResult, type Row, type Staleness } from "../../../../reports/model/result.ts";
+import type { Row, Staleness } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { cli } from "../../cli/run-cli.ts";
 

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { parseResult } from "../../../../reports/model/result.ts";
+import { parseResult } from "../../../../reports/stored/read.ts";
 import { newDir } from "../../cli/new-dir.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");

@@ -26,7 +26,8 @@ function makeCell(
   const cluster = { nodes: 3, n: 3, level, conflicts: "lww", costProfile, ...settings };
   const name = `${engine} x${cluster.nodes} n3 ${level} lww${cluster.hedge ? " hedged" : ""} sim`;
   const row = makeQuorumRow({ r: 1, w: 1, staleReads: level === "ONE" ? 2500 : 0 });
-  return { ...row, engine: name, cluster, factors: undefined, opsPerSec: RATES[level]!, ...over };
+  const named = { engine: name, store: { engine } };
+  return { ...row, ...named, cluster, factors: undefined, opsPerSec: RATES[level]!, ...over };
 }
 
 function makeCells(engine: string, settings?: Partial<ClusterSettings>, over?: Partial<Row>) {

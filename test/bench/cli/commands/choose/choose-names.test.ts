@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import type { FakeOptions } from "../../../../support/fake-executor.ts";
 import { createTimedExecutor } from "../../../../support/timed-executor.ts";

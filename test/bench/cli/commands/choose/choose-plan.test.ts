@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { choiceSchema } from "../../../../../reports/model/choice.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { expectRecordedPlan } from "../../../../promises/plans.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";

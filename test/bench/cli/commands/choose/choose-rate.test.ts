@@ -7,8 +7,8 @@ import { findChoiceContradictions } from "../../../../../bench/addons/publish/va
 import { formatPublishedResult } from "../../../../../reports/addons/publish/published-text.ts";
 import { summariseResult } from "../../../../../reports/addons/publish/summary.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
-import { parsePublished } from "../../../../../reports/model/published.ts";
 import type { Result, Row } from "../../../../../reports/model/result.ts";
+import { parsePublished } from "../../../../../reports/stored/read.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { newDir } from "../../new-dir.ts";
 import { withOneDataSet } from "../../one-data-set.ts";

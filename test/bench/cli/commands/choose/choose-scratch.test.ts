@@ -8,7 +8,7 @@ import { findResultContradictions } from "../../../../../bench/addons/publish/va
 import { listQuestions } from "../../../../../bench/methods/choose/questions/questions.ts";
 import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/questions/spec.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { formatStoredChoice } from "../../../../../reports/text/choice/answer.ts";
 import { listNotes } from "../../../../../reports/text/notes.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";

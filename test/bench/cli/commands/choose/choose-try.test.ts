@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { findResultContradictions } from "../../../../../bench/addons/publish/validate-result.ts";
 import { parseVariant } from "../../../../../bench/spec/engine-list.ts";
 import type { TunedEngine } from "../../../../../reports/model/choice.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";

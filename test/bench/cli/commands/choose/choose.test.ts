@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
 import { groupIntoCells, resolveSettingName } from "../../../../../bench/addons/claims/cells.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { writeSingleThreadedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { withOneDataSet } from "../../one-data-set.ts";

@@ -14,7 +14,8 @@ import {
 } from "../../../../../bench/addons/publish/check.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { formatPublishedResult } from "../../../../../reports/addons/publish/published-text.ts";
-import { parseResult, type Row } from "../../../../../reports/model/result.ts";
+import type { Row } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { withOneDataSet } from "../../one-data-set.ts";

@@ -6,9 +6,9 @@ import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { AnomalyCounts } from "../../../../../bench/staleness/anomaly-counts.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
 import type { BarChart } from "../../../../../reports/page/chart-spec.ts";
 import { reportCharts } from "../../../../../reports/page/report-page.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { createFakeExecutor, type FakeOptions } from "../../../../support/fake-executor.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 

@@ -3,7 +3,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { formatAnswers } from "../../../../../bench/cli/commands/quorum/output.ts";
 import type { Findings } from "../../../../../bench/methods/quorum/findings.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { toPlainText } from "../../../../../reports/text/layout/table.ts";
 import { expectRecordedPlan } from "../../../../promises/plans.ts";
 import { newDir } from "../../new-dir.ts";

@@ -10,7 +10,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { QuorumRow } from "../../../../../reports/model/commands/quorum.ts";
 import { quorumSchema } from "../../../../../reports/model/commands/quorum.ts";
-import { parseResult } from "../../../../../reports/model/result.ts";
+import { parseResult } from "../../../../../reports/stored/read.ts";
 import { createSharingCli } from "./sharing-cli.ts";
 
 const cli = createSharingCli();

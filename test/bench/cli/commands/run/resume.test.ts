@@ -12,8 +12,8 @@ import {
   compareEnvironments,
   fingerprintRows,
 } from "../../../../../reports/analysis/provenance.ts";
-import { parsePublished } from "../../../../../reports/model/published.ts";
-import { parseResult, type Result } from "../../../../../reports/model/result.ts";
+import type { Result } from "../../../../../reports/model/result.ts";
+import { parsePublished, parseResult } from "../../../../../reports/stored/read.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-resume-"));

@@ -1,5 +1,5 @@
-// Decides whether two rows were measured alike. Gates, histories, journals,
-// reports of several results, reruns and sites all ask here.
+// Decides whether two rows were measured alike. Gates, histories, reports of several results,
+// reruns and sites all ask here.
 //
 // Earlier releases, whose rows lack `threads`, called a driver from JavaScript and merged the
 // commits of its clients. With several clients in a closed loop, they also left the wait for the
@@ -7,8 +7,8 @@
 // clients; new rows of those have `sharedData`.
 //
 // Without a C compiler a driver has no native clients, so its rows are unlike those that have them.
-// A repeat of a result lists unlike rows as not compared, a resumed folder measures them again if a
-// run on an engine is missing, and a site's line by version has only results like the newest.
+// A repeat of a result lists unlike rows as not compared, and a site's line by version has only
+// results like the newest.
 
 import type { Row } from "../model/result.ts";
 
@@ -64,6 +64,9 @@ export function listUnlikeFormerRows(rows: readonly Row[]): Row[] {
     return successor ? getClientMethod(successor) !== undefined : hasFormerClients(row);
   });
 }
+
+/** Follows the title of the table that has those rows. */
+export const UNLIKE_ROWS_LABEL = "earlier release";
 
 /** Explains why runs with these methods are not comparable; undefined if they are. */
 export function describeClientChange(before: ClientMethod, now: ClientMethod): string | undefined {
