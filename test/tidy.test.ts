@@ -17,6 +17,7 @@ import {
   checkUnusedPackages,
   keepEagerImports,
   type Manifest,
+  omitPlugIns,
 } from "./tidy/import-rules.ts";
 import { checkBans } from "./tidy/name-rules.ts";
 import { parseSourceFiles } from "./tidy/parse-source-files.ts";
@@ -90,8 +91,13 @@ describe("the checkout is tidy", () => {
   test("a remote load generator (agent) cannot import the code that runs fault commands", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
     expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
-    for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
-      expectNone(checkUnreachable(parsedFiles, agent, "bench/faults/command.ts"));
+    // Of all that the lists of plug-ins can load, an agent asks only for the database connector.
+    const connector = "bench/addons/databases/agent-store.ts";
+    expect(sources.has(connector)).toBe(true);
+    for (const files of [omitPlugIns(parsedFiles), keepEagerImports(parsedFiles)]) {
+      for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts", connector]) {
+        expectNone(checkUnreachable(files, agent, "bench/faults/command.ts"));
+      }
     }
   });
 

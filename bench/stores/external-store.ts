@@ -13,6 +13,23 @@ import type { AcknowledgedWrites, UserBytes } from "./client-target.ts";
  */
 export const SERVED_VALUE_BYTES_MAX = 8 * 2 ** 20;
 
+/** The default capabilities of a store that is reached through requests. */
+export const SERVED_CAPABILITIES = {
+  scan: true,
+  snapshot: false,
+  scanIsolation: false,
+  atomicBatch: false,
+  synchronous: false,
+  verify: false,
+  checkpoint: false,
+  compact: false,
+  verifiesReads: true,
+  persistent: true,
+  minKeyBytes: 0,
+  maxKeyBytes: 1024,
+  maxValueBytes: SERVED_VALUE_BYTES_MAX,
+} as const satisfies Omit<Capabilities, "durability">;
+
 interface ExternalStoreOptions {
   readonly supports: Capabilities;
   /** Creates the clients for a target: one per data centre with clients. */

@@ -80,7 +80,7 @@ export function checkAddonImports(files: readonly SourceFileInfo[]): Problem[] {
 const PLUG_IN_LISTS = /^bench\/(?:addon[\w-]*|targets?)\.ts$/;
 
 /** Returns the files without those lists, so that no chain of imports leads through one. */
-function omitPlugIns(files: readonly SourceFileInfo[]): SourceFileInfo[] {
+export function omitPlugIns(files: readonly SourceFileInfo[]): SourceFileInfo[] {
   return files.filter(({ path }) => !PLUG_IN_LISTS.test(path));
 }
 

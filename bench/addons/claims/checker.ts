@@ -40,6 +40,7 @@ import {
   WITHIN_OVERHEAD,
 } from "../../../reports/text/comparison-text.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
+import { isSimulated } from "../../targets.ts";
 import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";
 
@@ -96,7 +97,7 @@ export class ClaimChecker {
     let { interval } = estimate;
     const measured = Math.min(estimate.measured, UNBOUNDED);
     if (interval === undefined) {
-      const unit = isSimulated(cell) ? "seed" : "run";
+      const unit = isSimulated(cell.rows[0]!) ? "seed" : "run";
       const reason = `a single ${unit} cannot show the noise; add repeats`;
       return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
@@ -339,11 +340,7 @@ function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {
   };
 }
 
-function isSimulated({ rows }: Cell): boolean {
-  return rows[0]!.target === "sim";
-}
-
 /** Whether the cell is a single simulated run, whose values are fully determined by its seed. */
 function hasOneSeed(cell: Cell): boolean {
-  return cell.rows.length === 1 && isSimulated(cell);
+  return cell.rows.length === 1 && isSimulated(cell.rows[0]!);
 }

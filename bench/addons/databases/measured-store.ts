@@ -1,12 +1,8 @@
 // Wraps a connection to an external database server as a store module that can be benchmarked.
 
-import type { Capabilities } from "../../../engines/engine.ts";
 import type { NonEngineStore, StoreModule } from "../../measure/store.ts";
 import type { StalenessOracle } from "../../staleness/oracle.ts";
-import {
-  createExternalMeasuredStore,
-  SERVED_VALUE_BYTES_MAX,
-} from "../../stores/external-store.ts";
+import { createExternalMeasuredStore, SERVED_CAPABILITIES } from "../../stores/external-store.ts";
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
 interface StoreAccess extends Pick<ServedStore, "clients"> {
@@ -29,22 +25,7 @@ export function createServedModule(
   use: StoreUse,
   { clients, oracle, isLoaded = false }: StoreAccess = store,
 ): StoreModule<NonEngineStore> {
-  const supports: Capabilities = {
-    durability: [store.durability],
-    scan: true,
-    snapshot: false,
-    scanIsolation: false,
-    atomicBatch: false,
-    synchronous: false,
-    verify: false,
-    checkpoint: false,
-    compact: false,
-    verifiesReads: true,
-    persistent: true,
-    minKeyBytes: 0,
-    maxKeyBytes: 1024,
-    maxValueBytes: SERVED_VALUE_BYTES_MAX,
-  };
+  const supports = { ...SERVED_CAPABILITIES, durability: [store.durability] };
   const { copies: n, servers: nodes = n, version, notes } = store;
   return {
     name,

@@ -21,6 +21,7 @@ import { readInput } from "../../system/input/input-file.ts";
 import type { FileKind } from "../../system/output/file-kinds.ts";
 import { hideSecrets } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isSimulated } from "../../targets.ts";
 import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
 import { renameFlags, renameSavedFlag } from "./renamed-flags.ts";
 
@@ -157,8 +158,8 @@ function lacksCosts(commandName: string, flags: FileSpec | null): boolean {
   const { costs, target = "sim", engine = "memory", ...others } = flags ?? {};
   if (commandName !== "quorum") return commandName === "start" && costs === undefined;
   const isFormer = FLAGS_WITHOUT_FORMER_COSTS.every((name) => !(name in others));
-  const isSimulated = String(target) === "sim" && findSimulatedEngine(String(engine)) === engine;
-  return costs === undefined && isFormer && isSimulated;
+  const hasProfile = isSimulated(String(target)) && findSimulatedEngine(String(engine)) === engine;
+  return costs === undefined && isFormer && hasProfile;
 }
 
 export const SAVED_COMMAND_KIND: FileKind = {

@@ -9,6 +9,7 @@ import { upgradeResult } from "../../../reports/stored/upgrade.ts";
 import { makeResult } from "../../measure/result.ts";
 import { shareResult } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isEmbedded } from "../../targets.ts";
 import { computeRunKeys, JOURNAL_NAME, Journal, type JournalLine } from "./journal.ts";
 import { readSavedResult } from "./row-origins.ts";
 
@@ -53,7 +54,7 @@ function isOutdated([header, ...others]: readonly JournalLine[]): boolean {
   // The rows of `engines` have no target, so that of a database looks like an engine's.
   const unnamedTarget = header.spec?.engines?.store === undefined ? "engine" : "store";
   return others.flatMap(getRows).some(({ target = unnamedTarget, ...row }) => {
-    const isEngine = target === "engine" && row.cluster === undefined;
+    const isEngine = isEmbedded(target) && row.cluster === undefined;
     return isEngine && row.costs !== undefined && row.costsRevision === undefined;
   });
 }

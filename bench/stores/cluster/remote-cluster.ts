@@ -8,7 +8,7 @@ import type { NodeCounters } from "../../measure/record/node-counters.ts";
 import type { StoreModule, WatchedEvent } from "../../measure/store.ts";
 import type { StalenessOracle } from "../../staleness/oracle.ts";
 import { getRingbenchVersion } from "../../system/package-info.ts";
-import { createExternalMeasuredStore } from "../external-store.ts";
+import { createExternalMeasuredStore, SERVED_CAPABILITIES } from "../external-store.ts";
 import {
   type ClusterRequestSettings,
   type ClusterStore,
@@ -127,18 +127,9 @@ function computeCapabilities(
   prefixBytes: number,
 ): Capabilities {
   return {
+    ...SERVED_CAPABILITIES,
     durability: [durability],
     scan: conflicts !== "linearizable",
-    snapshot: false,
-    scanIsolation: false,
-    atomicBatch: false,
-    synchronous: false,
-    verify: false,
-    checkpoint: false,
-    compact: false,
-    verifiesReads: true,
-    persistent: true,
-    minKeyBytes: 0,
     maxKeyBytes: keyBytesMax - prefixBytes,
     maxValueBytes: valueBytesMax,
   };
