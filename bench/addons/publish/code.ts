@@ -13,7 +13,7 @@ import type { Result } from "../../../reports/model/result.ts";
 import { isRestoredModule } from "../../methods/experiment/restore-code.ts";
 import { BINARY } from "../../plan/user-modules.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isPublicCodeCommit } from "./public-code-commits.ts";
+import { isPublicCodeCommit } from "../../methods/experiment/public-code.ts";
 import type { Site } from "./site.ts";
 
 export interface CodeFlags {

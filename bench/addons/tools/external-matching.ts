@@ -17,7 +17,7 @@ import { listUncomparedDetails } from "../../../reports/addons/tools/machine-det
 import { getInvocation } from "../../../reports/addons/tools/reader.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
-import { redactName } from "../../../reports/redaction/tool-output.ts";
+import { redactName } from "../../../reports/addons/tools/secrets.ts";
 import { GateError } from "../../methods/gate/gate-error.ts";
 import {
   createMetricLabels,

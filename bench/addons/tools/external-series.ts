@@ -5,7 +5,7 @@ import { areCompatible, parseConditions } from "../../../reports/addons/tools/co
 import { removeOperation } from "../../../reports/addons/tools/db-bench.ts";
 import { removeLabels } from "../../../reports/addons/tools/identity.ts";
 import { adoptDetails } from "../../../reports/addons/tools/machine-details.ts";
-import { redactName } from "../../../reports/redaction/tool-output.ts";
+import { redactName } from "../../../reports/addons/tools/secrets.ts";
 import type { StoredMetric } from "../../methods/gate/history/run-history.ts";
 import { FOUND_READS, isExternalConfiguration } from "../../methods/gate/run-set.ts";
 

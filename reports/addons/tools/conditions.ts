@@ -8,7 +8,7 @@
 //     So do the others, if one side has none of them: it was saved without the tool's header.
 //  2. A measured condition, which is a mix of operations or an estimate, varies between runs.
 
-import { isConcealedForm } from "../../redaction/tool-output.ts";
+import { isConcealedForm } from "./secrets.ts";
 
 /** The value of each key, in the order of the conditions. */
 type ParsedConditions = ReadonlyMap<string, string>;

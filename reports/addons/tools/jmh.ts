@@ -12,7 +12,7 @@ import {
   TIME,
 } from "../../analysis/metrics/external-metrics.ts";
 import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
-import { redactSecrets } from "../../redaction/tool-output.ts";
+import { redactSecrets } from "./secrets.ts";
 import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, type Reader } from "./reader.ts";

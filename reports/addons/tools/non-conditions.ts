@@ -13,7 +13,7 @@ import {
   mayBePassword,
   redactName,
   redactSecrets,
-} from "../../redaction/tool-output.ts";
+} from "./secrets.ts";
 import type { ExternalRun, LabelSource } from "./reader.ts";
 
 // The patterns of keys apply to their form in `toDashed`.

@@ -1,7 +1,7 @@
 // The types and errors that the readers of other tools' output share.
 
 import { ReportError, toShortLine } from "../../model/document.ts";
-import { hasToken, redactName, redactSecrets } from "../../redaction/tool-output.ts";
+import { hasToken, redactName, redactSecrets } from "./secrets.ts";
 
 /**
  * The origin of labels that cannot be logs: the tool's own list of its `settings`, or `arguments`,

@@ -7,7 +7,7 @@
 // Baselines and histories store their outcome, so a change of a rule would begin new series.
 
 import { createHash } from "node:crypto";
-import { HIDDEN, isSwitch, SERVICE_TOKEN } from "./names.ts";
+import { HIDDEN, isSwitch, SERVICE_TOKEN } from "../../redaction/names.ts";
 
 const DIGEST_PREFIX = "hidden-";
 /** Countless passwords share a digest of this length, so it cannot confirm a guess. */
