@@ -9,9 +9,10 @@ import { isPublished, type Published } from "../../../reports/model/published.ts
 import type { Result } from "../../../reports/model/result.ts";
 import { listSharedPaths, redactForSite } from "../../../reports/redaction/redactor.ts";
 import { parsePublished, parseResult } from "../../../reports/stored/read.ts";
+import { listCodePaths } from "../../methods/experiment/public-code.ts";
 import { readResultInput } from "../../system/input/input-file.ts";
 import { describeSurroundings } from "../../system/redaction.ts";
-import { listCodePaths, omitCode } from "./code.ts";
+import { omitCode } from "./code.ts";
 import { findPublishedFileProblems, type Site } from "./site.ts";
 import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
 

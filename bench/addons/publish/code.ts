@@ -10,24 +10,19 @@
 // The pages, tables and downloads of a site are all built from the stored result.
 
 import type { Result } from "../../../reports/model/result.ts";
+import {
+  isCodePublic,
+  listCodePaths,
+  listEmbeddedModules,
+} from "../../methods/experiment/public-code.ts";
 import { isRestoredModule } from "../../methods/experiment/restore-code.ts";
 import { BINARY } from "../../plan/user-modules.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isPublicCodeCommit } from "../../methods/experiment/public-code.ts";
 import type { Site } from "./site.ts";
 
 export interface CodeFlags {
   readonly withCode?: true;
   readonly withoutCode?: true;
-}
-
-function listEmbeddedModules({ modules = [] }: Result) {
-  return modules.filter(({ code }) => code !== undefined);
-}
-
-/** Returns the paths of the files whose text the result contains. */
-export function listCodePaths(result: Result): string[] {
-  return listEmbeddedModules(result).map(({ path }) => path);
 }
 
 /** Throws UsageError if the result names source files, but contains none of them. */
@@ -83,12 +78,6 @@ function findDoubt(result: Result, site: Site): string | undefined {
   return isCodePublic(result)
     ? undefined
     : "it may come from a release that promised to remove code";
-}
-
-/** Whether the release that embedded the code announced that `publish` shows it. */
-export function isCodePublic(result: Result): boolean {
-  const isMarked = listEmbeddedModules(result).every(({ isPublic }) => isPublic);
-  return isMarked || isPublicCodeCommit(result.environment.gitCommit ?? "");
 }
 
 /** Node's `assert.ok` appends its own call, as read from the source file, to this message. */

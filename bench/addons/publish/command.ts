@@ -25,6 +25,7 @@ import {
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import type { CliContext } from "../../cli/context.ts";
 import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
+import { listCodePaths } from "../../methods/experiment/public-code.ts";
 import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { describeSurroundings } from "../../system/redaction.ts";
 import { Exit, parseExactChoice, parseList, UsageError } from "../../system/usage.ts";
@@ -35,7 +36,7 @@ import {
   isSameRun,
   readContribution,
 } from "./check.ts";
-import { type CodeFlags, listCodePaths, requireCode, selectCode } from "./code.ts";
+import { type CodeFlags, requireCode, selectCode } from "./code.ts";
 import { createInvalidResultError, Site } from "./site.ts";
 import { findResultGaps } from "./validate-result.ts";
 

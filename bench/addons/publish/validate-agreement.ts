@@ -1,6 +1,7 @@
 // A result that repeats a published experiment stores a comparison with the original result. This
 // module checks that comparison against the repeat's own rows.
 
+import { ROUNDING } from "../../../reports/addons/publish/published-text.ts";
 import {
   AGREEMENT_CLAIM,
   CLAIM_VERDICT_BY_OUTCOME,
@@ -14,9 +15,6 @@ import {
 } from "../../../reports/analysis/statistics/compare.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Result } from "../../../reports/model/result.ts";
-
-/** Relative tolerance: published values are rounded to five significant digits. */
-const ROUNDING = 1e-3;
 
 /** Returns one message per inconsistency. */
 export function checkAgreement(result: Result): string[] {

@@ -2,6 +2,7 @@
 // from the result's rows. `choice.starts` is the number of trials per engine, and `choice.answer`
 // names the recommended engines.
 
+import { ROUNDING } from "../../../reports/addons/publish/published-text.ts";
 import { selectWinners } from "../../../reports/analysis/choice/lead.ts";
 import {
   computeStoredRate,
@@ -22,9 +23,6 @@ import { orderEngines } from "../../methods/choose/choice/ordering.ts";
 import { findShortfall } from "../../methods/choose/choice/shortfall.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 import { findRaceContradictions } from "./validate-race.ts";
-
-/** Relative tolerance: published values are rounded to five significant digits. */
-const ROUNDING = 1e-3;
 
 type Rates = ReadonlyMap<string, readonly number[]>;
 

@@ -1,5 +1,6 @@
 // Checks the race that a recommendation records, by evaluating its looks again on the rows.
 
+import { ROUNDING } from "../../../reports/addons/publish/published-text.ts";
 import {
   CHOICE_OPS_PER_SEC,
   readMedian,
@@ -14,8 +15,6 @@ import type { Row } from "../../../reports/model/result.ts";
 import { evaluateChoiceRace } from "../../methods/choose/choice/choice.ts";
 import type { Lead } from "../../methods/choose/choice/ordering.ts";
 
-/** Relative tolerance: published values are rounded to five significant digits. */
-const ROUNDING = 1e-3;
 /** With two or three trials, Student's t multiplies the rounding of a rate by hundreds. */
 const WIDTH_ROUNDING = 0.005;
 /** The last digit of an interval's end near -100 %. */

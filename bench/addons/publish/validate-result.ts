@@ -5,6 +5,7 @@
 // others.
 
 import { sum } from "../../../engines/sum.ts";
+import { ROUNDING } from "../../../reports/addons/publish/published-text.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import {
   decodeHistogram,
@@ -22,9 +23,6 @@ import { checkAgreement } from "./validate-agreement.ts";
 import { findChoiceContradictions } from "./validate-choice.ts";
 import { findClaimContradictions } from "./validate-claims.ts";
 import { findTuningContradictions } from "./validate-race.ts";
-
-/** Relative tolerance: published values are rounded to five significant digits. */
-const ROUNDING = 1e-3;
 
 function differs(stored: number, expected: number, tolerance = ROUNDING): boolean {
   return !(Math.abs(stored - expected) <= tolerance * Math.abs(expected));

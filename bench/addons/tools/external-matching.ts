@@ -15,9 +15,9 @@ import { identifyBenchmarks, removeLabels } from "../../../reports/addons/tools/
 import { findSettings } from "../../../reports/addons/tools/labels.ts";
 import { listUncomparedDetails } from "../../../reports/addons/tools/machine-details.ts";
 import { getInvocation } from "../../../reports/addons/tools/reader.ts";
+import { redactName } from "../../../reports/addons/tools/secrets.ts";
 import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
-import { redactName } from "../../../reports/addons/tools/secrets.ts";
 import { GateError } from "../../methods/gate/gate-error.ts";
 import {
   createMetricLabels,

@@ -1,7 +1,10 @@
+// Finds the user's code in a result, and whether its author expected it to be published.
+
+import type { Result } from "../../../reports/model/result.ts";
+
 // The commits whose `--with-code` meant that a site shows the code, but whose results do not record
 // this yet (`isPublic`). The list is complete, and never grows. A date would not do instead: a user
 // who commits an engine to a clone of an older release gets a recent date.
-
 const PREFIXES = `
 db40f8b3 3860c69a b22191a7 c3878804 180ce7f8 ac2e13b3 727d73b4 005614d1 3f62737f d7cd31a8 15feae66
 f0c88be1 4208c11f 7b2e1954 751e7cc2 ae0a828a 3f2a9e8d 26ec13fb 2c8d160b 8eb37475 ac06cf64 e6791d20
@@ -25,8 +28,18 @@ dc3a1047 82d3feb2 907c656b 6b3249a0 0584e428 059ae5e7 a12cee7b d086c30a 591db649
 60b6991e
 `;
 
-export function isPublicCodeCommit(commit: string): boolean {
-  return PREFIXES.trim()
-    .split(/\s/)
-    .some((prefix) => commit.startsWith(prefix));
+export function listEmbeddedModules({ modules = [] }: Result) {
+  return modules.filter(({ code }) => code !== undefined);
+}
+
+/** Returns the paths of the files whose text the result contains. */
+export function listCodePaths(result: Result): string[] {
+  return listEmbeddedModules(result).map(({ path }) => path);
+}
+
+/** Whether the release that embedded the code announced that `publish` shows it. */
+export function isCodePublic(result: Result): boolean {
+  const isMarked = listEmbeddedModules(result).every(({ isPublic }) => isPublic);
+  const commit = result.environment.gitCommit ?? "";
+  return isMarked || PREFIXES.match(/\w+/g)!.some((prefix) => commit.startsWith(prefix));
 }

@@ -47,14 +47,18 @@ const UNFILTERED_ERROR = 0.1;
 export function createSequentialMeasurer(
   measure: (side: Side, undecided?: ReadonlySet<string>) => Promise<RunSet | undefined>,
 ): MeasurePair {
-  return async ([first, second], _, undecided) => {
-    const firstRuns = await measure(first, undecided);
-    const secondRuns = firstRuns && (await measure(second, undecided));
-    if (firstRuns === undefined || secondRuns === undefined) return undefined;
-    return first === "base"
-      ? { base: firstRuns, head: secondRuns }
-      : { base: secondRuns, head: firstRuns };
-  };
+  return (order, _, undecided) => measureInTurn(order, (side) => measure(side, undecided));
+}
+
+/** Returns undefined if a side was interrupted. */
+export async function measureInTurn<T>(
+  order: readonly [Side, Side],
+  measure: (side: Side) => Promise<T | undefined>,
+): Promise<Record<Side, T> | undefined> {
+  const first = await measure(order[0]);
+  const second = first && (await measure(order[1]));
+  if (!first || !second) return undefined;
+  return order[0] === "base" ? { base: first, head: second } : { base: second, head: first };
 }
 
 /** Returns the combined evaluation of all rounds, or undefined if interrupted. */

@@ -5,10 +5,10 @@ import type { Clock } from "../../../engines/storage/machine.ts";
 import type { ExplanationOptions } from "../../addons/explain/gate/explanation.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder } from "../../system/folders.ts";
-import { planMeasuring, type RunOptions } from "./alternation/measuring-plan.ts";
+import { planMeasuring } from "./alternation/measuring-plan.ts";
 import { prepareModules } from "./checkout/pair-modules.ts";
-import { VersionPair } from "./checkout/version-pair.ts";
-import type { AbTestOptions, MeasurePair, Side } from "./round.ts";
+import { type PairOptions, VersionPair } from "./checkout/version-pair.ts";
+import { type AbTestOptions, type MeasurePair, SIDES, type Side } from "./round.ts";
 import type { GateEvaluationOptions } from "./verdict/evaluation.ts";
 import { Checkout, findRingbenchEntry } from "./versions.ts";
 
@@ -19,19 +19,15 @@ export interface ToolBenchmark {
   prepare(setup: AbTestSetup): Promise<PreparedAbTest>;
 }
 
-export interface AbTestSetup {
+export interface AbTestSetup extends PairOptions {
   /** The folder or commit of each side. */
   readonly versions: Readonly<Record<Side, string>>;
-  readonly env: MeasureOptions["env"];
-  readonly build?: string;
   readonly together?: true;
   readonly evaluation: GateEvaluationOptions;
   readonly maxRuns: number;
   readonly clock: Clock;
-  readonly warn: (line: string) => void;
   /** Owns the checkouts. */
   readonly resources: DisposableStack;
-  readonly signal: AbortSignal;
 }
 
 export interface PreparedAbTest extends Pick<AbTestOptions, "fallback"> {
@@ -67,45 +63,24 @@ export async function prepareAbTest(
   const { args, baseArgs, hasNewEngine } = await prepareModules(pair, benchmark.args, tempDir);
   if (hasNewEngine)
     setup.warn("an engine does not exist in the base version: treating that engine as new");
-  const env = { base: pair.createEnvironment("base"), head: pair.createEnvironment("head") };
-  const options = { ...setup, args, baseArgs, env };
-  const allowance = hasNewEngine ? { allowNew: true as const } : {};
-  setup.warn("measuring a first pair, to check the versions and size the runs");
-  const { sides, method, ...abTest } = await planMeasuring(
-    createRunOptions(pair.checkouts, options),
-    {
-      ...setup,
-      evaluation: { ...setup.evaluation, ...allowance },
-      isBaseEmpty: baseArgs === undefined,
-    },
-  );
-  if (method !== undefined) setup.warn(method);
-  // The profiled runs must do the same work as the measured ones.
-  return { ...abTest, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
-}
-
-interface MeasureOptions {
-  readonly args: readonly string[];
-  /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
-  readonly baseArgs: readonly string[] | undefined;
-  readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
-  readonly signal: AbortSignal;
-}
-
-function createRunOptions(
-  versions: Readonly<Record<Side, Checkout>>,
-  options: MeasureOptions,
-): RunOptions {
-  const { args, baseArgs, env, signal } = options;
-  const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
-  const hasOwnProgram = programs.every((program) => program !== undefined);
-  const create = (side: Side) => {
-    const { dir } = versions[side];
+  const hasOwnProgram = SIDES.every((side) => findRingbenchEntry(pair.checkouts[side].dir));
+  const createRun = (side: Side) => {
+    const { dir } = pair.checkouts[side];
     const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
-    return { dir, program, args, env: env[side], signal, side };
+    return { dir, program, args, env: pair.createEnvironment(side), signal: setup.signal, side };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
-  const base = baseArgs === undefined ? create("head") : { ...create("base"), args: baseArgs };
-  return { base, head: create("head") };
+  const base = baseArgs ? { ...createRun("base"), args: baseArgs } : createRun("head");
+  const runs = { base, head: createRun("head") };
+  const allowance = hasNewEngine ? { allowNew: true as const } : {};
+  setup.warn("measuring a first pair, to check the versions and size the runs");
+  const { sides, method, ...abTest } = await planMeasuring(runs, {
+    ...setup,
+    evaluation: { ...setup.evaluation, ...allowance },
+    isBaseEmpty: baseArgs === undefined,
+  });
+  if (method !== undefined) setup.warn(method);
+  // The profiled runs must do the same work as the measured ones.
+  return { ...abTest, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
 }

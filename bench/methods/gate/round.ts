@@ -59,7 +59,8 @@ export const DECISIVE_RUNS_MIN = 5;
 /** Each pair without a filter costs much, so a mere suspicion is dropped after this many. */
 const UNFILTERED_RUNS_MIN = 2;
 
-export type Side = "base" | "head";
+export const SIDES = ["base", "head"] as const;
+export type Side = (typeof SIDES)[number];
 
 interface Pair extends Readonly<Record<Side, RunSet>> {
   /** One more run of head, without time slices, on which absolute limits are checked. */
@@ -194,7 +195,7 @@ export class Round {
     const runsMin = isUnfiltered ? UNFILTERED_RUNS_MIN : DECISIVE_RUNS_MIN;
     for (;;) {
       const count = this.#pairs.length + 1;
-      const order = count % 2 === 1 ? (["base", "head"] as const) : (["head", "base"] as const);
+      const order = count % 2 === 1 ? SIDES : (["head", "base"] as const);
       const step = { round, runs: count } as const;
       const pair = await measure(order, step, isUnfiltered ? undefined : this.#undecided);
       if (pair === undefined) return false;

@@ -290,14 +290,14 @@ async function measure(
     [GATE_VARIABLE]: JSON.stringify(order),
   };
   const pinArgs = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
-  const program = findProgram(options);
+  const program = options.program ?? path.join(import.meta.dirname, "../../cli", MAIN);
   const command = [...pinArgs, process.execPath, program, ...args, "--json"];
   const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal, onSpawn });
   if (signal.aborted) return undefined;
   // Node also exits with 1 after a crash, but then there is no result.
   if (result.code === 0 || (result.code === 1 && /^\{.*\}$/s.test(result.out.trim()))) {
     const printed = parseResult(result.out, "the result of a run");
-    // A version with an earlier release of ringbench prints its secrets and full paths.
+    // A version with the ringbench of a7e8d315 prints its secrets and full paths.
     // The paths in profiles stay, because they identify the functions of both versions.
     const { explanations, ...rest } = printed;
     const redacted = createRedactor(rest, describeSurroundings(dir))(rest);
@@ -310,10 +310,6 @@ async function measure(
     `${problem}: ${formatLastLines({ ...result, out: "" })}`,
     options.side,
   );
-}
-
-function findProgram({ program }: Pick<MeasuredRunOptions, "program">): string {
-  return program ?? path.join(import.meta.dirname, "../../cli", MAIN);
 }
 
 /**

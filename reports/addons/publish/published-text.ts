@@ -14,6 +14,8 @@ import { type Publisher, rowsToColumns } from "../../model/published.ts";
 import type { Result, Row } from "../../model/result.ts";
 
 export const PUBLISHED_TARGET_BYTES = 50_000;
+/** Relative tolerance: published values are rounded to five significant digits. */
+export const ROUNDING = 1e-3;
 
 /** Returns the file's contents. If they would be too large, fewer metrics are kept for each row. */
 export function formatPublishedResult(result: Result, publisher: Publisher): string {

@@ -11,10 +11,11 @@
 
 import { describeAmount, describeMix } from "./conditions.ts";
 import {
-  createLineError,
+  createLineRefuser,
   type ExternalResults,
   type ExternalRun,
   type Reader,
+  type RefuseLine,
   replaceNoBreakSpaces,
 } from "./reader.ts";
 import { readStressSettings } from "./stress-settings.ts";
@@ -67,13 +68,9 @@ interface Step {
   readonly summary: Map<string, Measurement>;
 }
 
-type Refuse = (index: number, problem: string) => never;
-
 function readStress(text: string, source: string): ExternalResults {
   const lines = text.split("\n");
-  const refuse: Refuse = (index, problem) => {
-    throw createLineError(source, index, lines[index]!, problem);
-  };
+  const refuse = createLineRefuser(source, lines);
   const steps = splitSteps(lines, refuse);
   const names = new Set<string>();
   let process = 0;
@@ -97,7 +94,7 @@ function readStress(text: string, source: string): ExternalResults {
   return { runs };
 }
 
-function splitSteps(lines: readonly string[], refuse: Refuse): Step[] {
+function splitSteps(lines: readonly string[], refuse: RefuseLine): Step[] {
   const steps: Step[] = [];
   let labels: ReadonlyMap<string, string> = new Map();
   let endCount = 0;

@@ -12,20 +12,12 @@ import {
   createLineError,
   type ExternalResults,
   type ExternalRun,
+  NS_PER_UNIT,
   type Reader,
   replaceNoBreakSpaces,
 } from "./reader.ts";
 
-/** The units of time and of throughput are those of src/measurement.rs. */
-const NS_PER_UNIT = new Map([
-  ["ps", 1e-3],
-  ["ns", 1],
-  ["us", 1e3],
-  ["µs", 1e3],
-  ["\u03bcs", 1e3], // The Greek letter mu looks like the micro sign above.
-  ["ms", 1e6],
-  ["s", 1e9],
-]);
+/** The units of throughput are those of src/measurement.rs. */
 const BYTES_PER_UNIT = new Map([
   ...Object.entries({ "B/s": 1, "KB/s": 1e3, "MB/s": 1e6, "GB/s": 1e9 }),
   ...Object.entries({ "KiB/s": 2 ** 10, "MiB/s": 2 ** 20, "GiB/s": 2 ** 30 }),

@@ -24,10 +24,11 @@ import {
   readWork,
 } from "./db-bench-work.ts";
 import {
-  createLineError,
+  createLineRefuser,
   type ExternalResults,
   type ExternalRun,
   type Reader,
+  type RefuseLine,
   replaceNoBreakSpaces,
 } from "./reader.ts";
 
@@ -69,7 +70,7 @@ interface Measurement {
 
 class DbBenchReader {
   readonly #lines: readonly string[];
-  readonly #source: string;
+  readonly #refuse: RefuseLine;
   readonly #measurements: Measurement[] = [];
   readonly #occurrences = new Map<string, number>();
   #process = 0;
@@ -93,7 +94,7 @@ class DbBenchReader {
 
   constructor(text: string, source: string) {
     this.#lines = text.split("\n").map((line) => line.replace(PROGRESS, ""));
-    this.#source = source;
+    this.#refuse = createLineRefuser(source, this.#lines);
   }
 
   read(): ExternalResults {
@@ -238,10 +239,6 @@ class DbBenchReader {
     this.#checkHistogram();
     if (this.#announcedAt === undefined) return;
     this.#refuse(this.#announcedAt, "a result is missing after this line");
-  }
-
-  #refuse(index: number, problem: string): never {
-    throw createLineError(this.#source, index, this.#lines[index]!, problem);
   }
 }
 

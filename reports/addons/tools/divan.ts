@@ -14,10 +14,12 @@ import {
 } from "../../analysis/metrics/external-metrics.ts";
 import { addCargoLabels } from "./cargo.ts";
 import {
-  createLineError,
+  createLineRefuser,
   type ExternalResults,
   type ExternalRun,
+  NS_PER_UNIT,
   type Reader,
+  type RefuseLine,
   replaceNoBreakSpaces,
 } from "./reader.ts";
 
@@ -28,10 +30,7 @@ const TIMES = /[\d.]+ \S+ +│ [\d.]+ \S+ +│ (\d+(?:\.\d+)?) (\S+) +│ [\d.]+
 const DETAIL = /^[│ ]+(\S[^│]*?) *│[^│]*│ *([^│]*?) *│/;
 const FAILURE = /^thread '.*' (?:\(\d+\) )?panicked at |^error: bench failed/;
 /** The units are those of src/time/fine_duration.rs and src/util/fmt.rs. */
-const NS_PER_UNIT = new Map([
-  ...Object.entries({ ps: 1e-3, ns: 1, us: 1e3, µs: 1e3, "\u03bcs": 1e3, ms: 1e6, s: 1e9 }),
-  ...Object.entries({ m: 60e9, h: 3600e9, d: 86_400e9 }),
-]);
+const TIME_UNITS = new Map([...NS_PER_UNIT, ["m", 60e9], ["h", 3600e9], ["d", 86_400e9]]);
 const BYTES = /^(\d+(?:\.\d+)?) (?:([KMGTP])(i?))?B(\/s)?$/;
 
 export const DIVAN: Reader = {
@@ -43,7 +42,7 @@ export const DIVAN: Reader = {
 
 class DivanOutput {
   readonly #lines: readonly string[];
-  readonly #source: string;
+  readonly #refuse: RefuseLine;
   readonly #runs: ExternalRun[] = [];
   readonly #namesOfProcess = new Set<string>();
   #process = 0;
@@ -61,7 +60,7 @@ class DivanOutput {
 
   constructor(text: string, source: string) {
     this.#lines = text.split("\n");
-    this.#source = source;
+    this.#refuse = createLineRefuser(source, this.#lines);
   }
 
   read(): ExternalResults {
@@ -108,7 +107,7 @@ class DivanOutput {
 
   #addRun(median: number, unit: string, index: number): void {
     if (!this.#isPending) this.#refuse(index, "the result has no name");
-    const ns = median * (NS_PER_UNIT.get(unit) ?? Number.NaN);
+    const ns = median * (TIME_UNITS.get(unit) ?? Number.NaN);
     if (!Number.isFinite(ns)) this.#refuse(index, "the result is damaged");
     const name = this.#path.map((node) => node.name).join("::");
     if (this.#namesOfProcess.has(name)) {
@@ -152,9 +151,5 @@ class DivanOutput {
 
   #requireNoPending(): void {
     if (this.#isPending) this.#refuse(this.#nodeAt, "the benchmark has no complete result");
-  }
-
-  #refuse(index: number, problem: string): never {
-    throw createLineError(this.#source, index, this.#lines[index]!, problem);
   }
 }

@@ -12,11 +12,11 @@ import {
   TIME,
 } from "../../analysis/metrics/external-metrics.ts";
 import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
-import { redactSecrets } from "./secrets.ts";
 import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
-import { createLineError, type Reader } from "./reader.ts";
+import { createLineError, NS_PER_UNIT, type Reader } from "./reader.ts";
 import { createRepeatingReader, type RepeatedBenchmark } from "./repeating-reader.ts";
+import { redactSecrets } from "./secrets.ts";
 
 const READER = createRepeatingReader({
   title: "JMH",
@@ -209,18 +209,10 @@ function computeScore({ score, rawData }: Entry["primaryMetric"], fork: number |
  * The names are those of TimeValue.tuToString. kotlinx-benchmark writes this format too, but with
  * `sec` (BenchmarkTimeUnit.toText in its CommonBenchmarkAnnotations.kt).
  */
-const NANOSECONDS: ReadonlyMap<string | undefined, number> = new Map(
-  Object.entries({
-    ns: 1,
-    us: 1e3,
-    ms: 1e6,
-    s: 1e9,
-    sec: 1e9,
-    min: 60e9,
-    hr: 3600e9,
-    day: 86_400e9,
-  }),
-);
+const NANOSECONDS: ReadonlyMap<string | undefined, number> = new Map([
+  ...NS_PER_UNIT,
+  ...Object.entries({ sec: 1e9, min: 60e9, hr: 3600e9, day: 86_400e9 }),
+]);
 
 /** Returns the factor that converts a unit such as `us/op` to nanoseconds. */
 function findTimeFactor(unit: string): number | undefined {

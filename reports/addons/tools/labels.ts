@@ -8,10 +8,10 @@
 // A setting repeats in the processes of one version, and a log line does not. The look of a value
 // decides only if there are too few processes to show that.
 
-import { hasToken, hideValue, mayBePassword } from "./secrets.ts";
 import { isMeasured } from "./conditions.ts";
 import { describesVersion, isRunText, isVersionKey } from "./non-conditions.ts";
 import { type ExternalRun, getInvocation, type LabelSource } from "./reader.ts";
+import { hasToken, hideValue, mayBePassword } from "./secrets.ts";
 
 /** The keys of the settings, by the name of the benchmark. */
 export type SettingKeys = ReadonlyMap<string, readonly string[]>;

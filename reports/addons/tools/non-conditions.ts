@@ -6,6 +6,7 @@
 //     has several, and they may then be all that separates its benchmarks.
 
 import { isSwitch, toDashed } from "../../redaction/names.ts";
+import type { ExternalRun, LabelSource } from "./reader.ts";
 import {
   hasToken,
   hideValue,
@@ -14,7 +15,6 @@ import {
   redactName,
   redactSecrets,
 } from "./secrets.ts";
-import type { ExternalRun, LabelSource } from "./reader.ts";
 
 // The patterns of keys apply to their form in `toDashed`.
 const RUN_KEY = new RegExp(

@@ -69,6 +69,11 @@ export interface Reader {
   read(text: string, source: string): ExternalResults;
 }
 
+/** The Greek letter mu looks like the micro sign before it. */
+export const NS_PER_UNIT: ReadonlyMap<string, number> = new Map(
+  Object.entries({ ps: 1e-3, ns: 1, us: 1e3, µs: 1e3, "\u03bcs": 1e3, ms: 1e6, s: 1e9 }),
+);
+
 /** Text that was copied from a web page has these, and its results must not pass for log lines. */
 export function replaceNoBreakSpaces(text: string): string {
   return text.replace(/[\u00a0\u2007\u202f]/g, " ");
@@ -83,6 +88,15 @@ export function createLineError(
 ): ReportError {
   const message = `${source}, line ${index + 1}: ${redactName(problem)}: ${quoteLine(line)}`;
   return new ReportError("REPORT_EXTERNAL", message);
+}
+
+/** Throws an error that quotes the line with this index. */
+export type RefuseLine = (index: number, problem: string) => never;
+
+export function createLineRefuser(source: string, lines: readonly string[]): RefuseLine {
+  return (index, problem) => {
+    throw createLineError(source, index, lines[index]!, problem);
+  };
 }
 
 /** Shortens a line of the output for a message, and removes its secrets. */

@@ -11,7 +11,13 @@
 
 import { sum } from "../../sum.ts";
 import { describeMix } from "./conditions.ts";
-import { createLineError, type ExternalResults, type ExternalRun, type Reader } from "./reader.ts";
+import {
+  createLineRefuser,
+  type ExternalResults,
+  type ExternalRun,
+  type Reader,
+  type RefuseLine,
+} from "./reader.ts";
 
 const LINE = /^\[([^\]]+)\], ([^,]+), (\S+) *$/;
 const JAVA_NUMBER = /^(?:-?\d+(?:\.\d+)?(?:E-?\d+)?|NaN|-?Infinity)$/;
@@ -71,20 +77,16 @@ interface Block {
   readonly labels: ReadonlyMap<string, string>;
 }
 
-type Refuse = (index: number, problem: string) => never;
-
 function readYcsb(text: string, source: string): ExternalResults {
   const lines = text.split("\n");
-  const refuse: Refuse = (index, problem) => {
-    // The arguments may hold a password under any key.
-    const line = lines[index]!.replace(/(?<=^Command line:).*/, " ...");
-    throw createLineError(source, index, line, problem);
-  };
+  // The arguments may hold a password under any key.
+  const shown = lines.map((line) => line.replace(/(?<=^Command line:).*/, " ..."));
+  const refuse = createLineRefuser(source, shown);
   const blocks = splitBlocks(lines, refuse);
   return { runs: blocks.flatMap((block, process) => listRuns(block, process, refuse)) };
 }
 
-function splitBlocks(lines: readonly string[], refuse: Refuse): Block[] {
+function splitBlocks(lines: readonly string[], refuse: RefuseLine): Block[] {
   const blocks: Block[] = [];
   let commandAt: number | undefined;
   for (const [index, line] of lines.entries()) {
@@ -145,7 +147,7 @@ function readArguments(command: string): Omit<Block, "sections"> {
   return { conditions, labels };
 }
 
-function listRuns(block: Block, process: number, refuse: Refuse): ExternalRun[] {
+function listRuns(block: Block, process: number, refuse: RefuseLine): ExternalRun[] {
   const { sections, conditions, labels } = block;
   const overall = sections.get("OVERALL")!;
   const opsPerSec = overall.measurements.get("Throughput(ops/sec)") ?? Number.NaN;
@@ -206,7 +208,7 @@ function countByOperation(operations: readonly [string, Section][]): Map<string,
 }
 
 /** A read of a missing record is an outcome of the workload, and not an error. */
-function countOutcomes(operations: readonly [string, Section][], refuse: Refuse) {
+function countOutcomes(operations: readonly [string, Section][], refuse: RefuseLine) {
   const failures = new Map<string, number>();
   const timedFailures = new Map<string, number>();
   let notFound = 0;
@@ -237,7 +239,10 @@ function countOutcomes(operations: readonly [string, Section][], refuse: Refuse)
   return { errors: sum([...failures.values()]) - notFound, foundReads };
 }
 
-function readLatencies({ index, measurements }: Section, refuse: Refuse): Record<string, number> {
+function readLatencies(
+  { index, measurements }: Section,
+  refuse: RefuseLine,
+): Record<string, number> {
   const values: Record<string, number> = {};
   for (const [measurement, value] of measurements) {
     const [, statistic = measurement, unit] = LATENCY.exec(measurement) ?? [];

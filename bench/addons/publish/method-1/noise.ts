@@ -8,6 +8,7 @@
 //     settings vary more than others, so the pool has only the weight of POOLED_RUNS extra runs.
 
 import { quantileOfT } from "../../../../reports/analysis/statistics/distributions.ts";
+import { mean } from "../../../../reports/analysis/statistics/noise.ts";
 
 /** The logarithms of a metric, by repeat. */
 export type Runs = ReadonlyMap<number, number>;
@@ -115,8 +116,4 @@ function sumSquares(all: readonly SumOfSquares[]): SumOfSquares {
     squares: all.reduce((sum, { squares }) => sum + squares, 0),
     degreesOfFreedom: all.reduce((sum, each) => sum + each.degreesOfFreedom, 0),
   };
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

@@ -6,6 +6,7 @@
 // variance, and the error rate is divided among them (Bonferroni).
 
 import { quantileOfT } from "../../../../reports/analysis/statistics/distributions.ts";
+import { mean } from "../../../../reports/analysis/statistics/noise.ts";
 import type { Choice, OrderedPair } from "../../../../reports/model/choice.ts";
 
 const ERROR_RATE = 0.01;
@@ -52,10 +53,6 @@ function computeHalfWidth(logs: readonly (readonly number[])[]): number {
   const degreesOfFreedom = (logs.length - 1) * (trialMeans.length - 1);
   const t = quantileOfT(ERROR_RATE / ((logs.length * (logs.length - 1)) / 2), degreesOfFreedom);
   return t * Math.sqrt((2 * squares) / degreesOfFreedom / trialMeans.length);
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
 function toPercent(log: number): number {

@@ -11,11 +11,12 @@ import {
 } from "../../../../reports/addons/tools/formats.ts";
 import { formatDuration, formatFirstNames } from "../../../../reports/format.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import { createSequentialMeasurer } from "../../../methods/gate/ab-test.ts";
+import { measureInTurn } from "../../../methods/gate/ab-test.ts";
+import type { Environment } from "../../../methods/gate/checkout/version-pair.ts";
 import { type ChildResult, createChildError, runChild } from "../../../methods/gate/child.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import type { MeasurePair, Side } from "../../../methods/gate/round.ts";
-import type { RunSet } from "../../../methods/gate/run-set.ts";
+import { isInside } from "../../../methods/gate/versions.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { atExit } from "../../../system/process/at-exit.ts";
@@ -43,13 +44,14 @@ export interface ExternalCommand {
   readonly shared?: readonly string[] | undefined;
 }
 
-interface MeasurerOptions extends ExternalCommand {
+export interface PreparedCommand extends ExternalCommand {
   readonly versions: Readonly<Record<Side, { readonly dir: string; readonly env: Environment }>>;
+}
+
+interface MeasurerOptions extends PreparedCommand {
   readonly signal: AbortSignal;
   readonly warn: (line: string) => void;
 }
-
-type Environment = Readonly<Record<string, string>>;
 
 type CommandOutput = ExternalOutput & CommandRun;
 
@@ -61,12 +63,8 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
   const firstOutputs = new Map<Side, CommandOutput>();
   let canFilter = true;
   const measure = async (side: Side, wanted?: ReadonlySet<string>, filter?: FilteredCommand) => {
-    const output = await runCommand(
-      options,
-      side,
-      filter,
-      options.format ?? firstOutputs.get(side)?.format,
-    );
+    const format = options.format ?? firstOutputs.get(side)?.format;
+    const output = await runCommand({ ...options, format }, side, filter);
     if (output === undefined) return undefined;
     if (firstOutputs.size === 0) warnOfRepeats(output, options.warn);
     if (!firstOutputs.has(side)) {
@@ -77,9 +75,9 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
     checkComplete(side, firstOutputs.get(side)!, output, wanted);
     return toExternalRunSet(output, { title: side, startedAt: "" });
   };
-  return async (order, step, undecided) => {
-    const measurePair = (filter?: FilteredCommand): Promise<Record<Side, RunSet> | undefined> =>
-      createSequentialMeasurer((side) => measure(side, undecided, filter))(order, step);
+  return async (order, _, undecided) => {
+    const measurePair = (filter?: FilteredCommand) =>
+      measureInTurn(order, (side) => measure(side, undecided, filter));
     const filter = canFilter && undecided && createFilter(options, firstOutputs, undecided);
     if (!filter) return measurePair();
     try {
@@ -170,10 +168,9 @@ function checkComplete(
 export async function runCommand(
   options: MeasurerOptions,
   side: Side,
-  filter: FilteredCommand | undefined,
-  format: Format | undefined,
+  filter?: FilteredCommand,
 ): Promise<CommandOutput | undefined> {
-  const { signal, timeoutMs, resultFile, warn } = options;
+  const { signal, timeoutMs, resultFile, format, warn } = options;
   if (signal.aborted) return undefined;
   const { dir, env: versionEnv } = options.versions[side];
   const file = resultFile === undefined ? undefined : path.resolve(dir, resultFile);
@@ -297,8 +294,7 @@ export function findCheckoutParent(root: string): {
   const dir = candidates.find((candidate) => {
     try {
       fs.accessSync(candidate, fs.constants.W_OK);
-      const isInside = !path.relative(root, fs.realpathSync(candidate)).startsWith("..");
-      return !isInside && fs.statSync(candidate).dev === device;
+      return !isInside(root, fs.realpathSync(candidate)) && fs.statSync(candidate).dev === device;
     } catch {
       return false;
     }

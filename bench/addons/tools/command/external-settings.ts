@@ -6,11 +6,15 @@
 
 import { identifyRuns } from "../../../../reports/addons/tools/identity.ts";
 import { applySettings, findRepeatedSettings } from "../../../../reports/addons/tools/labels.ts";
-import { DECISIVE_RUNS_MIN, type MeasurePair, type Side } from "../../../methods/gate/round.ts";
+import {
+  DECISIVE_RUNS_MIN,
+  type MeasurePair,
+  SIDES,
+  type Side,
+} from "../../../methods/gate/round.ts";
 import { type ExternalRunSet, listPlainRuns, relabelRunSet } from "../external-run-set.ts";
 
 type Pair = Readonly<Record<Side, ExternalRunSet>>;
-const SIDES = ["base", "head"] as const;
 
 /** @param measure knows the benchmarks by the names that `listPlainRuns` gives them */
 export function settleLabels(measure: MeasurePair): MeasurePair {

@@ -8,7 +8,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { isIgnored, isTracked } from "../../../methods/gate/checkout/git.ts";
 import {
   expandTokens,
@@ -19,14 +18,23 @@ import {
 import { type VersionPair, watchFiles } from "../../../methods/gate/checkout/version-pair.ts";
 import { resolveLinks } from "../../../methods/gate/checkout/version-paths.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import type { Side } from "../../../methods/gate/round.ts";
+import { SIDES, type Side } from "../../../methods/gate/round.ts";
 import { isInside } from "../../../methods/gate/versions.ts";
-import { createExternalMeasurer, type ExternalCommand, isolateCargo } from "./external-command.ts";
+import {
+  createExternalMeasurer,
+  type ExternalCommand,
+  isolateCargo,
+  type PreparedCommand,
+} from "./external-command.ts";
 import { listDoubts, listEditableInstalls } from "./pair-doubts.ts";
-import { findPinnedScripts, isCode, listCommonData, listPrograms } from "./pair-files.ts";
-import { type PreparedCommand, probeCommand, probeSteps, searchStep } from "./pair-probe.ts";
-
-const SIDES = ["base", "head"] as const;
+import {
+  copyScript,
+  findPinnedScripts,
+  isCode,
+  listCommonData,
+  listPrograms,
+} from "./pair-files.ts";
+import { probeCommand, probeSteps, searchStep } from "./pair-probe.ts";
 
 /**
  * @param tempDir a folder outside both versions
@@ -166,25 +174,15 @@ function fillProbeFolder(
   const own = pair.paths.dirs[side];
   const listNames = (files: readonly string[]) =>
     files.filter((file) => isInside(own, file)).map((file) => path.relative(own, file));
-  const add = (names: readonly string[], create: (from: string, to: string) => void) => {
-    for (const name of new Set(names)) {
-      fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
-      create(path.join(own, name), path.join(dir, name));
-    }
-  };
   fs.mkdirSync(dir, { recursive: true });
   const copied = listNames(scripts);
   const data = listNames(inputs).flatMap((name) => listCommonData(pair, name));
   // A Makefile counts as data too, and its copy must not be written through a link.
-  add(
-    data.filter((name) => !copied.includes(name)),
-    fs.symlinkSync,
-  );
-  // A script could follow a link back to its version.
-  add(copied, (from, to) => {
-    saveDerivedFile(to, fs.readFileSync(from));
-    fs.chmodSync(to, fs.statSync(from).mode);
-  });
+  for (const name of new Set(data).difference(new Set(copied))) {
+    fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
+    fs.symlinkSync(path.join(own, name), path.join(dir, name));
+  }
+  for (const name of copied) copyScript(path.join(own, name), path.join(dir, name));
 }
 
 /**

@@ -6,7 +6,6 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import { isIgnored } from "../../../methods/gate/checkout/git.ts";
 import {
@@ -15,10 +14,8 @@ import {
   splitShellText,
 } from "../../../methods/gate/checkout/path-search.ts";
 import type { FoundPath } from "../../../methods/gate/checkout/version-paths.ts";
-import { GateError } from "../../../methods/gate/gate-error.ts";
-import { runCommand } from "./external-command.ts";
-import { isCode, listPrograms, readScript } from "./pair-files.ts";
-import { type Probe, searchStep } from "./pair-probe.ts";
+import { copyScript, isCode, listPrograms, readScript } from "./pair-files.ts";
+import { type Probe, searchStep, tryCommand } from "./pair-probe.ts";
 
 /** Returns the borrowed paths through which a side may measure another version. */
 export async function listDoubts(probe: Probe): Promise<string[]> {
@@ -84,11 +81,7 @@ async function runCopies(probe: Probe, scripts: readonly string[]): Promise<bool
   const { pair, side, prepared, dir } = probe;
   // A copy keeps its whole path, since a script may clean the folders above it.
   const toCopy = (file: string) => path.join(`${dir}-copies`, file);
-  for (const file of scripts) {
-    fs.mkdirSync(path.dirname(toCopy(file)), { recursive: true });
-    saveDerivedFile(toCopy(file), fs.readFileSync(file));
-    fs.chmodSync(toCopy(file), fs.statSync(file).mode);
-  }
+  for (const file of scripts) copyScript(file, toCopy(file));
   const listReplacements = (found: readonly FoundPath[], quote = (text: string) => text) =>
     found.flatMap(({ foreign, ...span }) =>
       foreign && scripts.includes(foreign.source)
@@ -104,17 +97,6 @@ async function runCopies(probe: Probe, scripts: readonly string[]): Promise<bool
   );
   env.PATH = [...scripts.map((file) => path.dirname(toCopy(file))), env.PATH].join(path.delimiter);
   const replacements = listReplacements(searchStep(probe, prepared.command), quoteShellArg);
-  const options = {
-    ...prepared,
-    command: replaceTokens(prepared.command, splitShellText(prepared.command), replacements),
-    versions: { ...prepared.versions, [side]: { dir: own.dir, env } },
-    signal: pair.options.signal,
-    warn: () => {},
-  };
-  try {
-    return (await runCommand(options, side, undefined, prepared.format)) !== undefined;
-  } catch (error) {
-    if (error instanceof GateError) return false;
-    throw error;
-  }
+  const command = replaceTokens(prepared.command, splitShellText(prepared.command), replacements);
+  return tryCommand(probe, command, env);
 }

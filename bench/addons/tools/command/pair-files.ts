@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import {
   type Environment,
   readStamp,
@@ -43,6 +44,13 @@ export function readScript(file: string): string | undefined {
   const bytes = readSmallFile(file, SCRIPT_BYTES_MAX);
   if (bytes === undefined || bytes.includes("\0")) return undefined;
   return Buffer.from(bytes, "latin1").toString();
+}
+
+/** Unlike a link, a copy cannot lead a script back to its version. */
+export function copyScript(from: string, to: string): void {
+  fs.mkdirSync(path.dirname(to), { recursive: true });
+  saveDerivedFile(to, fs.readFileSync(from));
+  fs.chmodSync(to, fs.statSync(from).mode);
 }
 
 /** Lists the programs that the words of a command might find on the PATH. */

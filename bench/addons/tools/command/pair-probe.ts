@@ -19,11 +19,7 @@ import { GateError } from "../../../methods/gate/gate-error.ts";
 import type { Side } from "../../../methods/gate/round.ts";
 import { isInside } from "../../../methods/gate/versions.ts";
 import { type CommandStep, extractSteps, listCommandSteps } from "./command-steps.ts";
-import { type ExternalCommand, runCommand } from "./external-command.ts";
-
-export interface PreparedCommand extends ExternalCommand {
-  readonly versions: Readonly<Record<Side, { readonly dir: string; readonly env: Environment }>>;
-}
+import { type PreparedCommand, runCommand } from "./external-command.ts";
 
 export interface Probe {
   readonly pair: VersionPair;
@@ -124,21 +120,23 @@ async function runProbe(probe: Probe, command: string, script: string): Promise<
   for (const [name, text] of Object.entries(hooks))
     saveDerivedFile(path.join(hooksDir, name), text);
   const saveResult = result && `mkdir -p "$(dirname ${result})" && cat ${out} >${result}`;
-  const options = {
-    ...prepared,
-    command: `(\n${command}\n) >/dev/null; ${saveResult ?? `cat ${out}`}`,
-    versions: { ...prepared.versions, [side]: { dir: own.dir, env } },
-    signal: pair.options.signal,
-    warn: () => {},
-  };
+  const printing = `(\n${command}\n) >/dev/null; ${saveResult ?? `cat ${out}`}`;
+  if (!(await tryCommand(probe, printing, env))) return false;
+  const file = path.join(hooksDir, "errors");
+  return fs.existsSync(file) && !MISSING_FILE.test(fs.readFileSync(file, "utf8"));
+}
+
+/** Returns whether another command, with other variables, reports a result in the version. */
+export async function tryCommand(probe: Probe, command: string, env: Environment) {
+  const { pair, side, prepared } = probe;
+  const versions = { ...prepared.versions, [side]: { ...prepared.versions[side], env } };
+  const options = { ...prepared, command, versions, signal: pair.options.signal, warn: () => {} };
   try {
-    if ((await runCommand(options, side, undefined, prepared.format)) === undefined) return false;
+    return (await runCommand(options, side)) !== undefined;
   } catch (error) {
     if (error instanceof GateError) return false;
     throw error;
   }
-  const file = path.join(hooksDir, "errors");
-  return fs.existsSync(file) && !MISSING_FILE.test(fs.readFileSync(file, "utf8"));
 }
 
 /** Returns a script that moves the working directory and the variables to `dir`. */

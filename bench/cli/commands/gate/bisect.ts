@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import { GateError } from "../../../methods/gate/gate-error.ts";
-import { listUnresolved } from "../../../methods/gate/verdict/comparison.ts";
+import { isUnresolved } from "../../../methods/gate/verdict/comparison.ts";
 import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
 import { isFolder } from "../../../methods/gate/versions.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -27,14 +27,15 @@ export function evaluateCommit(
   evaluation: GateEvaluation,
   hasSelection: boolean,
 ): { readonly exit: Exit; readonly reason: string } {
-  const { verdict, metrics, unpaired } = evaluation;
+  const { verdict, metrics, rules, unpaired } = evaluation;
   const skip = (why: string) => ({ exit: Exit.skipCommit, reason: `skipped, because ${why}` });
   if (verdict === "regressed") return { exit: Exit.bad, reason: "bad" };
   if (verdict === "insufficient" || verdict === "new") return skip(`the verdict is ${verdict}`);
   const undecided = metrics.find((metric) => metric.verdict === "insufficient");
   if (undecided !== undefined) return skip(`${undecided.name} is inconclusive`);
   if (!hasSelection && unpaired?.removed.length) return skip("it lacks benchmarks of base");
-  if (listUnresolved(evaluation).length === 0) return { exit: Exit.ok, reason: "good" };
+  if (!metrics.some((metric) => isUnresolved(metric, rules)))
+    return { exit: Exit.ok, reason: "good" };
   return skip(
     "a slowdown of twice --min-change is not ruled out; raise --runs, or set --min-change to " +
       "half of the slowdown that you are looking for",

@@ -2,6 +2,7 @@
 // but their progress is not shown, and the gate times them.
 
 import { isBuiltInEngine, normaliseEngineName } from "../../../../engines/registry.ts";
+import { findEngineList } from "../../../methods/gate/checkout/new-engines.ts";
 import { expandEngineGroups } from "../../../spec/engine-groups.ts";
 import { parseVariant } from "../../../spec/engine-list.ts";
 import { listExperimentEngines, readExperiment } from "../../../spec/experiment-input.ts";
@@ -36,8 +37,7 @@ async function listEngines(context: CliContext, args: readonly string[]): Promis
 }
 
 function readEnginesFlag(args: readonly string[]): string[] {
-  const split = args.flatMap((arg) => arg.split(/(?<=^--engines)=/));
-  const list = split.find((_, i) => split[i - 1] === "--engines");
+  const list = findEngineList(args);
   if (list === undefined) return [];
   const entries = parseList("--engines", normaliseFlag("engines", list));
   return expandEngineGroups(entries).map((entry) => parseVariant(entry).engine);

@@ -6,7 +6,6 @@ import { Command } from "commander";
 import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { isCodePublic, listCodePaths } from "../../../addons/publish/code.ts";
 import { parseShard } from "../../../addons/shards/blocks.ts";
 import {
   checkShardFlags,
@@ -29,6 +28,7 @@ import {
   prepareExperiment,
   prepareMerge,
 } from "../../../methods/experiment/method.ts";
+import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { supplyMissing } from "../../../methods/experiment/supply.ts";
 import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";

@@ -13,6 +13,7 @@
 import { findWrongWork } from "../../../../reports/analysis/validity.ts";
 import { formatCount } from "../../../../reports/format.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
+import { measureInTurn } from "../ab-test.ts";
 import type { AbTestOptions, MeasurePair, PairedRows, Side } from "../round.ts";
 import { type RunSet, toRunSet } from "../run-set.ts";
 import type { MetricVerdict } from "../verdict/comparison.ts";
@@ -161,11 +162,8 @@ async function runSequentially(
   sides: RunOptions,
   order: readonly [Side, Side],
 ): Promise<InterleavedPair | undefined> {
-  const first = await runVersion(sides[order[0]]);
-  const second = first && (await runVersion(sides[order[1]]));
-  if (first === undefined || second === undefined) return undefined;
-  const [base, head] = order[0] === "base" ? [first, second] : [second, first];
-  return { base, head, isInterleaved: false };
+  const pair = await measureInTurn(order, (side) => runVersion(sides[side]));
+  return pair && { ...pair, isInterleaved: false };
 }
 
 function toPair(results: InterleavedPair | undefined): Pair | undefined {

@@ -65,8 +65,7 @@ export async function getBaseArgs(
  */
 function listMeasuredNames(args: readonly string[]): readonly string[] {
   if (args[0] === "run") return args.slice(1).filter((arg) => /\.[a-z]\w*$/i.test(arg));
-  const list = args[findEngineListIndex(args)] ?? "";
-  const names = list.replace("--engines=", "").split(",");
+  const names = (findEngineList(args) ?? "").split(",");
   return names
     .map((name) => normaliseEngineName(name.trim()))
     .filter(
@@ -82,6 +81,10 @@ function listMeasuredNames(args: readonly string[]): readonly string[] {
 function findEngineListIndex(args: readonly string[]): number {
   const index = args.findIndex((arg) => /^--engines(?:=|$)/.test(arg));
   return args[index] === "--engines" ? index + 1 : index;
+}
+
+export function findEngineList(args: readonly string[]): string | undefined {
+  return args[findEngineListIndex(args)]?.replace(/^--engines=/, "");
 }
 
 function removeNames(

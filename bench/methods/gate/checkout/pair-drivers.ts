@@ -10,6 +10,7 @@ import { systemTimer } from "../../../measure/time/timer.ts";
 import { GateError } from "../gate-error.ts";
 import type { Side } from "../round.ts";
 import { isInside } from "../versions.ts";
+import { findEngineList } from "./new-engines.ts";
 import type { VersionPair } from "./version-pair.ts";
 
 /** A version ends with its item of a list or its YAML scalar. Comments and titles name none. */
@@ -62,9 +63,7 @@ export function checkOwnEngine({ paths: { dirs } }: VersionPair, args: readonly 
     return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
   };
   const name = findOwnEngine({ read })?.name;
-  const words = args.flatMap((arg) => arg.split(/(?<=^--engines)=/));
-  const engines = words.find((_, i) => words[i - 1] === "--engines");
-  if (name === undefined || engines !== name || dirs.base === dirs.head) return;
+  if (name === undefined || findEngineList(args) !== name || dirs.base === dirs.head) return;
   const problem = `both versions would measure ringbench's pinned release of ${name}`;
   throw new GateError("GATE_VERSION", `${problem}; for this repository, use --engines ${name}@.`);
 }

@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { GateError } from "../gate-error.ts";
-import type { Side } from "../round.ts";
+import { SIDES, type Side } from "../round.ts";
 import { measureRun, refuseFormerReleases } from "../versions.ts";
 import { getBaseArgs } from "./new-engines.ts";
 import { checkOwnEngine, provideDriverFolders, redirectDriverFolders } from "./pair-drivers.ts";
@@ -14,7 +14,6 @@ import { replaceTokens, splitPlainText } from "./path-search.ts";
 import { readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
 import type { FoundPath } from "./version-paths.ts";
 
-const SIDES = ["base", "head"] as const;
 const MODULE_FILE = /\.(?:[cm]?[jt]sx?|node|so(?:\.\d+)*|dylib)$/;
 const WORKLOAD_KEY = /^(?:--)?(?:workloads?|benchmarks)$/;
 

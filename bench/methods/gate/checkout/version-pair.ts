@@ -7,8 +7,9 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { quoteShellArg } from "../../../../reports/format.ts";
-import type { Side } from "../round.ts";
+import { SIDES, type Side } from "../round.ts";
 import { type Checkout, findCheckoutRoot, isInside } from "../versions.ts";
 import { hasUncommittedChanges, isTracked, listIndexEntries, tryGit } from "./git.ts";
 import { replaceTokens, splitPlainText, splitShellText } from "./path-search.ts";
@@ -50,7 +51,7 @@ export class VersionPair {
     this.checkouts = checkouts;
     this.options = options;
     this.paths = new VersionPaths(checkouts);
-    const files = (["base", "head"] as const).flatMap((side) => [
+    const files = SIDES.flatMap((side) => [
       ...this.searchCommand(side, options.build ?? ""),
       ...Object.values(options.env[side]).flatMap((text) => this.searchText(side, text)),
     ]);
@@ -64,10 +65,7 @@ export class VersionPair {
   }
 
   get #hasSameEnvironment(): boolean {
-    const [base, head] = [this.options.env.base, this.options.env.head].map((env) =>
-      JSON.stringify(Object.entries(env).sort()),
-    );
-    return base === head;
+    return isDeepStrictEqual(this.options.env.base, this.options.env.head);
   }
 
   /**
@@ -76,7 +74,7 @@ export class VersionPair {
    */
   get comparesVariables(): boolean {
     if (this.#hasSameEnvironment) return false;
-    const [base, head] = (["base", "head"] as const).map((side) => {
+    const [base, head] = SIDES.map((side) => {
       const found = Object.values(this.options.env[side]).flatMap((t) => this.searchText(side, t));
       // A plain word may be the name of a folder by chance.
       const paths = found.filter(({ text, isComplete }) => isComplete && /[./]/.test(text));

@@ -22,7 +22,7 @@ export function isFavoured(
 function readGains(rows: readonly Row[]): Samples {
   const gains = rows.flatMap(({ run, slices }) => {
     const { slicedOpsPerSec: sliced, unpausedOpsPerSec: unpaused, contradicted } = slices ?? {};
-    // An earlier release has measured such a run again without slices.
+    // The ringbench of a7e8d315 has measured such a run again without slices.
     if (contradicted) return { run, gain: 1 };
     return sliced && unpaused ? { run, gain: sliced / unpaused } : [];
   });

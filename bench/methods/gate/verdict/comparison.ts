@@ -6,6 +6,8 @@ import {
   ALLOCATIONS,
   isExternalCost,
 } from "../../../../reports/analysis/metrics/external-metrics.ts";
+import { mean } from "../../../../reports/analysis/statistics/noise.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
 import {
   findWorst,
@@ -303,22 +305,12 @@ export function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boole
   return worst < RESOLUTION_FACTOR * getMinChange(metric, rules);
 }
 
-/** Lists the metrics that count as unchanged, although a slowdown that matters remains possible. */
-export function listUnresolved({
-  metrics,
-  rules,
-}: {
-  readonly metrics: readonly MetricVerdict[];
-  readonly rules: GateRules;
-}): MetricVerdict[] {
-  return metrics.filter((metric) => isUnresolved(metric, rules));
-}
-
 /** Whether the metric has not regressed, although a slowdown that matters is not ruled out. */
 export function isInconclusive(metric: MetricVerdict, rules: GateRules): boolean {
   return metric.verdict === "insufficient" || isUnresolved(metric, rules);
 }
 
+/** Whether the metric counts as unchanged, although a slowdown that matters remains possible. */
 export function isUnresolved(metric: MetricVerdict, rules: GateRules): boolean {
   const isTested = !(metric.isLimitOnly || metric.isByValue);
   const isOpen = metric.extremeRuns !== undefined || !rulesOutSlowdown(metric, rules);
@@ -376,8 +368,8 @@ function compareWithZeros(
   if (!hasZeros(statistics)) return undefined;
   const { base, head, adjustedP } = statistics;
   const metric = getMetric(base);
-  const before = computeMean(base);
-  const after = computeMean(head);
+  const before = mean(base.values);
+  const after = mean(head.values);
   const smaller = Math.min(Math.abs(before), Math.abs(after));
   const isLarge = Math.abs(after - before) > smaller * getMinChange(statistics, rules);
   const { less, greater } = mannWhitney(head.values, base.values);
@@ -394,10 +386,6 @@ function compareWithZeros(
   // Go divides the bytes of a few allocations by the iterations, which gives 0 or 1 by chance.
   const isTooNoisy = isExternalCost(base.metricName);
   return { verdict: "insufficient", reason, ...(isTooNoisy && { isTooNoisy }) };
-}
-
-function computeMean({ values }: MetricRuns): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
 export function getMinChange(
@@ -446,7 +434,8 @@ function decideVerdict(
   const isWorse = computeRegression(statistics, ratio) > 0;
   const isLikelyWorse = isLarge && isWorse && adjustedP <= LIKELY_ALPHA;
   if (interval === undefined || lowest > alpha / metrics) {
-    const reason = `no difference, however large, can be detected with only ${formatRuns(runs)}`;
+    const count = formatCountWithNoun(runs, "run");
+    const reason = `no difference, however large, can be detected with only ${count}`;
     const runsNeeded = computeMinRuns(alpha / metrics);
     // Runs that suffice for the main family must go on passing the gate.
     const isOptional = statistics.family !== undefined && !isLikelyWorse;
@@ -500,8 +489,4 @@ function checkExtremeRuns(
     extremeRuns,
     ...(isTooNoisy && { isTooNoisy }),
   };
-}
-
-function formatRuns(runs: number): string {
-  return runs === 1 ? "1 run" : `${runs} runs`;
 }

@@ -6,10 +6,7 @@ import { describe, expect, test } from "vitest";
 import { toExternalRunSet } from "../../../../bench/addons/tools/external-run-set.ts";
 import { TOOLS_MATCHER } from "../../../../bench/addons/tools/external-selection.ts";
 import { createSequentialMeasurer, runAbTest } from "../../../../bench/methods/gate/ab-test.ts";
-import {
-  DEFAULT_RULES,
-  listUnresolved,
-} from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { DEFAULT_RULES, isUnresolved } from "../../../../bench/methods/gate/verdict/comparison.ts";
 import { formatGateText } from "../../../../bench/methods/gate/verdict/evaluation-text.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawBoxMullerNormal } from "./noise.ts";
@@ -213,7 +210,9 @@ describe("deciding each metric", () => {
 
   test("metrics whose interval stays wide are listed", async () => {
     const { evaluation } = await simulate({ count: 3, variation: 0.4, slowdowns: {} }, 3);
-    const names = listUnresolved(evaluation).map(({ name }) => name);
+    const names = evaluation.metrics
+      .filter((metric) => isUnresolved(metric, evaluation.rules))
+      .map(({ name }) => name);
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
     expect(formatGateText(evaluation)).toMatch(
