@@ -192,9 +192,7 @@ function* generateHistogramFiles(results: readonly Result[]): Generator<Histogra
         if (hlog !== undefined) yield { kind: "hlog", name: `${stem}.hlog`, text: hlog };
         const histogram = decodeRowHistogram(row, clock);
         if (histogram === undefined) continue;
-        const text = formatPercentileDistribution(histogram, {
-          valueUnitRatio: NANOSECONDS_PER_MICROSECOND,
-        });
+        const text = formatPercentileDistribution(histogram, NANOSECONDS_PER_MICROSECOND);
         yield { kind: "hgrm", name: `${stem}.hgrm`, text };
       }
     }

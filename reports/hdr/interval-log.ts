@@ -45,7 +45,7 @@ const UNIT_NAMES: Readonly<Record<string, string>> = {
 };
 
 /** Converts nanoseconds to the milliseconds of the column Interval_Max. */
-const DEFAULT_MAX_VALUE_RATIO = 1e6;
+const MAX_VALUE_RATIO = 1e6;
 
 export interface LogFilter {
   /** Seconds after the start of the log; intervals that start earlier are dropped. */
@@ -259,8 +259,6 @@ export interface LogEntry {
   readonly histogram: Histogram | string;
   /** The `max` of an encoded histogram. If it is omitted, the histogram is decoded to find it. */
   readonly max?: number | undefined;
-  /** Divisor for the column Interval_Max; the default converts nanoseconds to milliseconds. */
-  readonly maxValueRatio?: number;
 }
 
 /** Formats one log line with its newline. @throws HistogramError HDR_OPTION for an invalid tag. */
@@ -271,9 +269,7 @@ export function formatLogInterval(entry: LogEntry): string {
   }
   const { histogram } = entry;
   const isText = typeof histogram === "string";
-  const max =
-    (isText ? (entry.max ?? decodeMaxValue(histogram)) : histogram.max) /
-    (entry.maxValueRatio ?? DEFAULT_MAX_VALUE_RATIO);
+  const max = (isText ? (entry.max ?? decodeMaxValue(histogram)) : histogram.max) / MAX_VALUE_RATIO;
   const fields = [
     ...(entry.tag === undefined ? [] : [`Tag=${entry.tag}`]),
     formatFixed(entry.startSeconds, 3),

@@ -46,8 +46,8 @@ describe("writing", () => {
     const histogram = recordAll([123_000_000], { significantDigits: 5 });
     const entry = { startSeconds: 1000, endSeconds: 1042, histogram };
     expect(formatLogInterval(entry)).toMatch(/^1000.000,42.000,123.000,HISTFAA[^,]*\n$/);
-    expect(formatLogInterval({ ...entry, tag: "READ", maxValueRatio: 1e9 })).toMatch(
-      /^Tag=READ,1000.000,42.000,0.123,HISTFAA/,
+    expect(formatLogInterval({ ...entry, tag: "READ" })).toMatch(
+      /^Tag=READ,1000.000,42.000,123.000,HISTFAA/,
     );
     for (const tag of ["a,b", "a b", "a\nb"]) {
       expect(() => formatLogInterval({ ...entry, tag })).toThrow(

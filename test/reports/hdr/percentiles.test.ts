@@ -34,30 +34,11 @@ describe("formatPercentileDistribution prints what the Java library prints", () 
     );
   });
 
-  test("as CSV", () => {
-    const text = formatPercentileDistribution(recordAll([25, 50, 75]), { format: "csv" });
-    expect(text).toBe(
-      `"Value","Percentile","TotalCount","1/(1-Percentile)"
-25.000,0.000000000000,1,1.00
-25.000,0.100000000000,1,1.11
-25.000,0.200000000000,1,1.25
-25.000,0.300000000000,1,1.43
-50.000,0.400000000000,2,1.67
-50.000,0.500000000000,2,2.00
-50.000,0.550000000000,2,2.22
-50.000,0.600000000000,2,2.50
-50.000,0.650000000000,2,2.86
-75.000,0.700000000000,3,3.33
-75.000,1.000000000000,3,Infinity
-`,
-    );
-  });
-
   test("for a stall of 100 seconds, with values divided by 1,000", () => {
     const histogram = new Histogram({ highestTrackableValue: 3.6e9, autoResize: false });
     for (let i = 0; i < 10_000; i++) recordCorrected(histogram, 1000, 10_000);
     recordCorrected(histogram, 100_000_000, 10_000);
-    const text = formatPercentileDistribution(histogram, { valueUnitRatio: 1000 });
+    const text = formatPercentileDistribution(histogram, 1000);
     const lines = text.split("\n");
     expect(lines).toHaveLength(67);
     expect(lines[2]).toBe("       1.000 0.000000000000      10000           1.00");
@@ -79,21 +60,6 @@ describe("formatPercentileDistribution prints what the Java library prints", () 
       "#[Mean    =        0.000, StdDeviation   =        0.000]",
       "#[Max     =        0.000, Total count    =            0]",
     ]);
-  });
-
-  test("and rejects a non-positive unit ratio or an invalid tick count", () => {
-    const histogram = recordAll([1]);
-    for (const options of [
-      { valueUnitRatio: 0 },
-      { valueUnitRatio: Number.NaN },
-      { ticksPerHalfDistance: 0 },
-      { ticksPerHalfDistance: 1.5 },
-    ]) {
-      expect(
-        () => formatPercentileDistribution(histogram, options),
-        JSON.stringify(options),
-      ).toThrow(expect.objectContaining({ code: "HDR_OPTION" }));
-    }
   });
 });
 
