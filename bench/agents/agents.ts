@@ -26,6 +26,7 @@ import type { MeasuredOutcome, SharedWorkload } from "../measure/shared-workload
 import type { MeasuredStore } from "../measure/store.ts";
 import type { Credentials } from "../stores/cluster/cluster-clients.ts";
 import { createFineWallClock } from "../stores/cluster/fine-wall-clock.ts";
+import { onAbort } from "../system/on-abort.ts";
 import { getRingbenchVersion } from "../system/package-info.ts";
 import { divideLoad } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
@@ -90,8 +91,7 @@ export class Agents {
     const stop = () => {
       for (const agent of this.#agents) agent.stop();
     };
-    signal.addEventListener("abort", stop);
-    if (signal.aborted) stop();
+    using _listener = onAbort(signal, stop);
     const warmingUp = new Set(this.#agents);
     const markWarm = (agent: AgentConnection) => {
       if (!warmingUp.delete(agent) || warmingUp.size > 0) return;
@@ -101,30 +101,26 @@ export class Agents {
     options.onBegin?.();
     const atMs =
       nowMs() + BEGIN_MARGIN_MS + Math.max(...this.#agents.map(({ roundTripMs }) => roundTripMs));
-    try {
-      const results = await Promise.allSettled(
-        this.#agents.map(async (each, i) => {
-          const onReport = (progress: Progress, latencies: string) => {
-            onProgress?.(aggregator.add(i, progress, latencies));
-          };
-          try {
-            return await each.begin(atMs, { onReport, onWritten, onWarm: () => markWarm(each) });
-          } catch (error) {
-            aggregator.markLost(i);
-            throw error;
-          } finally {
-            markWarm(each);
-          }
-        }),
-      );
-      const addresses = this.#agents.map(({ address }) => address);
-      const samples = results.flatMap((each) => ("value" in each && each.value.sample) || []);
-      options.sample?.merge(samples);
-      if (samples.length < results.length) options.sample?.forget();
-      return mergeAgentResults(results, { addresses, clients, operations });
-    } finally {
-      signal.removeEventListener("abort", stop);
-    }
+    const results = await Promise.allSettled(
+      this.#agents.map(async (each, i) => {
+        const onReport = (progress: Progress, latencies: string) => {
+          onProgress?.(aggregator.add(i, progress, latencies));
+        };
+        try {
+          return await each.begin(atMs, { onReport, onWritten, onWarm: () => markWarm(each) });
+        } catch (error) {
+          aggregator.markLost(i);
+          throw error;
+        } finally {
+          markWarm(each);
+        }
+      }),
+    );
+    const addresses = this.#agents.map(({ address }) => address);
+    const samples = results.flatMap((each) => ("value" in each && each.value.sample) || []);
+    options.sample?.merge(samples);
+    if (samples.length < results.length) options.sample?.forget();
+    return mergeAgentResults(results, { addresses, clients, operations });
   }
 
   close(): void {

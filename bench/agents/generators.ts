@@ -27,6 +27,7 @@ import {
   type MeasuredOutcome,
   type SharedWorkload,
 } from "../measure/shared-workload.ts";
+import { onAbort } from "../system/on-abort.ts";
 import { divideLoad, type LoadPart, PartRunner } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 
@@ -131,10 +132,7 @@ export type GeneratorResponse =
   | { readonly kind: "threw"; readonly id: number; readonly message: string }
   | { readonly kind: "failed"; readonly message: string };
 
-const THREAD_ENTRY = new URL(
-  import.meta.url.endsWith(".ts") ? "./generator-thread.ts" : "./generator-thread.js",
-  import.meta.url,
-);
+const THREAD_ENTRY = new URL("./generator-thread.ts", import.meta.url);
 
 /** The worker threads. They are reused across engines, so that they keep V8's compiled code. */
 export class GeneratorThreads {
@@ -212,8 +210,7 @@ export class Generators {
     const results = Promise.all(threads.map(({ result }) => result));
     const stop = () => stopAll(control);
     results.catch(stop);
-    signal.addEventListener("abort", stop);
-    if (signal.aborted) stop();
+    using _listener = onAbort(signal, stop);
     try {
       await this.#runner.prepare(own);
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
@@ -239,8 +236,6 @@ export class Generators {
     } catch (error) {
       stop();
       throw error;
-    } finally {
-      signal.removeEventListener("abort", stop);
     }
   }
 

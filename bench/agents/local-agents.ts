@@ -8,12 +8,7 @@ import { killOnExit } from "../system/process/reaper.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { Agents } from "./agents.ts";
 
-const COMMAND = fileURLToPath(
-  new URL(
-    import.meta.url.endsWith(".ts") ? "../cli/agent-main.ts" : "../cli/agent-main.js",
-    import.meta.url,
-  ),
-);
+const COMMAND = fileURLToPath(new URL("../cli/agent-main.ts", import.meta.url));
 
 /**
  * Starts the agents and connects to them; `close` stops them.

@@ -9,6 +9,7 @@ import {
   formatSharePercent,
 } from "../../reports/format.ts";
 import { sum } from "../../reports/sum.ts";
+import { tryRead } from "../system/files.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;
@@ -261,11 +262,7 @@ export function takeSample(files: SystemFiles): Sample {
 
 /** Returns undefined if the file does not exist or is not readable. */
 function readText(files: SystemFiles, path: string): string | undefined {
-  try {
-    return new TextDecoder().decode(files.readFileSync(path)).trim();
-  } catch {
-    return undefined;
-  }
+  return tryRead(() => new TextDecoder().decode(files.readFileSync(path)).trim());
 }
 
 /** Parses the number that follows `name` at the start of a line. */

@@ -25,12 +25,7 @@ import {
 } from "./strace.ts";
 import type { FaultyCycleResult } from "./write-cycles.ts";
 
-export const ENGINE_PROCESS_PATH = fileURLToPath(
-  new URL(
-    import.meta.url.endsWith(".ts") ? "./engine-process.ts" : "./engine-process.js",
-    import.meta.url,
-  ),
-);
+export const ENGINE_PROCESS_PATH = fileURLToPath(new URL("./engine-process.ts", import.meta.url));
 
 const WRITES_BEFORE_KILL_MAX = 400;
 /** Largest number of consecutive system calls that fail with EIO. */

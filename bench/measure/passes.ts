@@ -7,6 +7,7 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { RowNote } from "../../reports/model/row/row-notes.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import { onAbort } from "../system/on-abort.ts";
 import { measureInCalls } from "./calls.ts";
 import type { LoadModel } from "./loops/load-model.ts";
 import { findDriverEngine } from "./native/native-clients.ts";
@@ -248,8 +249,7 @@ export async function runWithConcurrentWriter(
   const readers = new AbortController();
   const ended = new AbortController();
   const stopReaders = () => readers.abort();
-  options.signal.addEventListener("abort", stopReaders);
-  if (options.signal.aborted) stopReaders();
+  using _listener = onAbort(options.signal, stopReaders);
   const writerOptions = createWriterOptions(options, writer, writerOpsPerSec, ended.signal);
   const writing = measureInCalls(writerOptions, runPhase);
   // If the writer fails, stop the readers. Its error is reported after both have finished.
@@ -270,7 +270,6 @@ export async function runWithConcurrentWriter(
   } finally {
     ended.abort();
     await writing.catch(() => {});
-    options.signal.removeEventListener("abort", stopReaders);
   }
 }
 

@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { loadCLibrary } from "../../engines/storage/c-library.ts";
 import { sum } from "../../engines/sum.ts";
+import { withDescriptor } from "./files.ts";
 
 /** Lists all files recursively. `dir` may not exist, because the `null` engine has no directory. */
 export function listFilesRecursively(dir: string): string[] {
@@ -35,12 +36,7 @@ export function syncFiles(dir: string, writeToDrive = weakSync): void {
 
 function syncPath(file: string, sync: Sync): void {
   try {
-    const descriptor = fs.openSync(file, "r");
-    try {
-      sync(descriptor);
-    } finally {
-      fs.closeSync(descriptor);
-    }
+    withDescriptor(file, sync);
   } catch {
     // A compaction removed the file after it was listed.
   }
@@ -99,8 +95,7 @@ function findEndOfData(file: string, size: number): number {
   let low = 0;
   let high = size;
   try {
-    const descriptor = fs.openSync(file, "r");
-    try {
+    withDescriptor(file, (descriptor) => {
       // The bisection begins at the end, where most files have data.
       for (let at = size - step; at >= low; at = Math.floor((low + high - step) / 2)) {
         const block = Buffer.alloc(step);
@@ -108,9 +103,7 @@ function findEndOfData(file: string, size: number): number {
         if (block.equals(ZEROS)) high = at;
         else low = at + step;
       }
-    } finally {
-      fs.closeSync(descriptor);
-    }
+    });
     return high;
   } catch {
     // A compaction removed the file after it was listed.

@@ -28,3 +28,13 @@ export function isFile(file: string): boolean {
 export function isDirectory(file: string): boolean {
   return fs.statSync(file, { throwIfNoEntry: false })?.isDirectory() ?? false;
 }
+
+/** Opens a file for reading, for the duration of `use`, which must be synchronous. */
+export function withDescriptor<T>(file: string, use: (descriptor: number) => T): T {
+  const descriptor = fs.openSync(file, "r");
+  try {
+    return use(descriptor);
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}

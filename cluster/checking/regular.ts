@@ -7,6 +7,7 @@
 // write that ended before the read began is in the causal past (causality.ts) of the returned
 // values.
 
+import { findPartitionPoint } from "../../engines/partition-point.ts";
 import {
   buildCausalHistory,
   describeWrite,
@@ -79,25 +80,14 @@ function createLastEndingLookup(
     best.push(last === undefined || write.end > last.end ? write : last);
   }
   return (before) => {
-    let count = 0;
-    for (let high = writes.length; count < high;) {
-      const middle = (count + high) >>> 1;
-      if (writes[middle]!.call < before) count = middle + 1;
-      else high = middle;
-    }
+    const count = findPartitionPoint(writes, (write) => write.call < before);
     return best[count - 1];
   };
 }
 
 /** Returns the index of the last write that ended before a position, or -1. */
 function findLastEndedBefore(ended: readonly RecordedWrite[], position: number): number {
-  let low = 0;
-  for (let high = ended.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (ended[middle]!.end < position) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
+  return findPartitionPoint(ended, (write) => write.end < position) - 1;
 }
 
 function checkSiblings(history: KeyHistory, violations: Violation[]): void {

@@ -12,6 +12,7 @@
 //  2. no two fixed zones overlap, and
 //  3. no loose zone lies within a fixed zone.
 
+import { findPartitionPoint } from "../../engines/partition-point.ts";
 import type { RecordedOperation, RecordedValue, Scalar } from "./operation.ts";
 
 interface Cluster {
@@ -99,14 +100,8 @@ function addRead(cluster: Cluster, read: RecordedOperation): void {
 
 /** Finds the last zone that begins before this position, by binary search. */
 function findLastZoneBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
-  let low = 0;
-  let high = zones.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (zones[middle]!.firstEnd < position) low = middle + 1;
-    else high = middle;
-  }
-  return zones[low - 1];
+  const index = findPartitionPoint(zones, (zone) => zone.firstEnd < position);
+  return zones[index - 1];
 }
 
 function listBoundaryOperations(...clusters: readonly Cluster[]): RecordedOperation[] {

@@ -195,14 +195,15 @@ function moveToEnd<Item>(items: Item[], shouldMove: (item: Item) => boolean): nu
   return end;
 }
 
-/** A Fisher-Yates shuffle: all orders are equally likely. */
-function shuffle<Item>(items: Item[], random: RandomStream): void {
+/** A Fisher-Yates shuffle in place: all orders are equally likely. */
+export function shuffle<Item>(items: Item[], random: RandomStream): Item[] {
   for (let i = items.length - 1; i > 0; i--) {
     const k = random.nextBelow(i + 1);
     const item = items[i]!;
     items[i] = items[k]!;
     items[k] = item;
   }
+  return items;
 }
 
 // The time that a suspect has to refute (Lifeguard's local health aware suspicion). It begins at

@@ -1,6 +1,7 @@
 // The reference model: a sorted array of records, with scans that follow the contract literally.
 
 import type { ScanOptions } from "../engine.ts";
+import { findPartitionPoint } from "../partition-point.ts";
 
 export interface ModelRecord {
   readonly key: Uint8Array;
@@ -55,14 +56,7 @@ export class Model {
 
   /** The index of the first record whose key is not below `key`. */
   #lowerBound(key: Uint8Array): number {
-    let low = 0;
-    let high = this.#records.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (Buffer.compare(this.#records[middle]!.key, key) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return findPartitionPoint(this.#records, (record) => Buffer.compare(record.key, key) < 0);
   }
 }
 

@@ -98,10 +98,7 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 /** The number of characters of standard error kept for messages. */
 const STDERR_CHARACTERS_MAX = 8192;
 
-// The child runs from the sources or from the build, like this file.
-const CHILD_PATH = fileURLToPath(
-  new URL(import.meta.url.endsWith(".ts") ? "./child.ts" : "./child.js", import.meta.url),
-);
+const CHILD_PATH = fileURLToPath(new URL("./child.ts", import.meta.url));
 
 /** Starts a child process that keeps the engine open, or writes until it is killed. */
 export function startChild(context: CaseContext, request: ChildRequest): Child {

@@ -13,6 +13,7 @@
 //  3. If a key in the gap is unreadable or may itself be damaged, any older value may be stale.
 //     Such values are only counted.
 
+import { findPartitionPoint } from "../partition-point.ts";
 import { compareKeys } from "../storage/keys.ts";
 import type { Gap, LostRecord } from "./found-records.ts";
 import type { NewestRecord, NewestRecords } from "./newest-records.ts";
@@ -198,15 +199,11 @@ function isNewer(left: LocatedGap, right: LocatedGap): boolean {
 
 /** Returns the gap whose range contains the key. The gaps of a table are in key order. */
 function findGap(gaps: readonly LocatedGap[], key: Uint8Array): LocatedGap | undefined {
-  let low = 0;
-  let high = gaps.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const { to } = gaps[middle]!.gap.range!;
-    if (to !== undefined && compareKeys(to, key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  const found = gaps[low];
+  const index = findPartitionPoint(gaps, (located) => {
+    const { to } = located.gap.range!;
+    return to !== undefined && compareKeys(to, key) < 0;
+  });
+  const found = gaps[index];
   if (found === undefined) return undefined;
   const { from } = found.gap.range!;
   return from === undefined || compareKeys(from, key) <= 0 ? found : undefined;

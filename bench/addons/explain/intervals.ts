@@ -1,17 +1,12 @@
 // Intervals of time: a bounded log to collect them, and a set that measures overlaps.
 
+import { findPartitionPoint } from "../../../engines/partition-point.ts";
+
 export type Interval = readonly [startNs: number, endNs: number];
 
 /** Returns the number of values in an ascending list that are at most `limit`. */
 export function countAtMost(ascending: readonly number[], limit: number): number {
-  let low = 0;
-  let high = ascending.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (ascending[middle]! <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return findPartitionPoint(ascending, (value) => value <= limit);
 }
 
 /** The union of intervals. */

@@ -2,6 +2,7 @@
 // time, but the next ones already load their modules, which takes longer than their work.
 
 import { DataDir, makeFolders } from "../../system/data-dir.ts";
+import { onAbort } from "../../system/on-abort.ts";
 import { WorkerProcess } from "../../system/worker/worker-process.ts";
 import { systemTimer } from "../time/timer.ts";
 import type { BatchRequests, BatchTask } from "./messages.ts";
@@ -23,7 +24,7 @@ export class BatchWorkers implements AsyncDisposable {
   isStopped = false;
   readonly #task: BatchTask;
   readonly #dataDir: DataDir;
-  readonly #signal: AbortSignal | undefined;
+  readonly #abortListener: Disposable;
   readonly #cancelTimeout: () => void;
   /** The current worker, and then the spare ones. */
   readonly #workers: Worker[];
@@ -31,11 +32,9 @@ export class BatchWorkers implements AsyncDisposable {
   constructor(task: BatchTask, { dataParent, timeoutMs, signal }: BatchWorkersOptions) {
     this.#task = task;
     this.#dataDir = new DataDir(dataParent);
-    this.#signal = signal;
     this.#workers = [this.#start()];
     this.#cancelTimeout = systemTimer.after(timeoutMs * 1e6, this.#stop);
-    signal?.addEventListener("abort", this.#stop);
-    if (signal?.aborted) this.#stop();
+    this.#abortListener = onAbort(signal, this.#stop);
   }
 
   get current(): Worker {
@@ -59,7 +58,7 @@ export class BatchWorkers implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#cancelTimeout();
-    this.#signal?.removeEventListener("abort", this.#stop);
+    this.#abortListener[Symbol.dispose]();
     await Promise.all(this.#workers.map((worker) => worker.kill()));
     this.#dataDir.close();
   }

@@ -22,6 +22,7 @@ import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { countMappedWrites } from "../../../engines/storage/mapped-tail.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { tryRead } from "../../system/files.ts";
 import { listDescendants, readProcFile } from "../../system/process/process-tree.ts";
 import { sumGeneratorBytes } from "./generator-memory.ts";
 import { HeapShare } from "./heap-share.ts";
@@ -112,11 +113,7 @@ export function readTreeFile(
   name: "status" | "io" | "smaps_rollup",
 ) {
   const texts = ["self", ...(listHelpers?.() ?? [])].map((pid) => {
-    try {
-      return new TextDecoder().decode(files.readFileSync(`/proc/${pid}/${name}`));
-    } catch {
-      return undefined;
-    }
+    return tryRead(() => new TextDecoder().decode(files.readFileSync(`/proc/${pid}/${name}`)));
   });
   return (field: string): number | undefined => {
     const [own, ...others] = texts.map((text) => parseField(text, field));

@@ -9,6 +9,7 @@ import path from "node:path";
 import { DRIVER_SOURCES_DIR, getDriverCacheDir } from "../../../engines/drivers/catalog.ts";
 import type { DriverDescription } from "../../../engines/drivers/description.ts";
 import { loadFfi } from "../../../engines/storage/c-library.ts";
+import { tryRead } from "../../system/files.ts";
 import { C_STANDARD, getToolCommand } from "../../system/process/tool-command.ts";
 
 export interface ClientHost {
@@ -134,9 +135,10 @@ function bindHost(file: string, kind: ClientHost["kind"]): ClientHost | undefine
 type Library = InstanceType<NonNullable<ReturnType<typeof loadFfi>>["DynamicLibrary"]>;
 
 function readRevision(library: Library): number {
-  try {
-    return library.getFunction("rb_clients_revision", { return: "f64", arguments: [] })() as number;
-  } catch {
-    return 1;
-  }
+  return (
+    tryRead(
+      () =>
+        library.getFunction("rb_clients_revision", { return: "f64", arguments: [] })() as number,
+    ) ?? 1
+  );
 }

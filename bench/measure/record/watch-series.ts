@@ -3,6 +3,7 @@
 
 import type { EngineStats } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
+import { sum } from "../../../engines/sum.ts";
 import { mergeEvents } from "../../../reports/analysis/events.ts";
 import type { RowEvent, RowSample } from "../../../reports/model/result.ts";
 import type { Costs } from "../costs/costs.ts";
@@ -264,7 +265,5 @@ function extractNumericStats(stats: EngineStats): Record<string, number> {
 
 /** Returns the total of a statistic that is broken down by category. */
 export function sumCategories(parts: Readonly<Record<string, number>>): number {
-  let sum = 0;
-  for (const part of Object.values(parts)) sum += part;
-  return sum;
+  return sum(Object.values(parts));
 }

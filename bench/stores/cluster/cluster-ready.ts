@@ -1,6 +1,5 @@
 // Waits until the node processes of a newly started cluster are ready to serve all their replicas.
 
-import type { ChannelCredentials } from "@grpc/grpc-js";
 import type { ActivityReport } from "../../../cluster/activity.ts";
 import type { ClusterError } from "../../../cluster/errors.ts";
 import { nodeConfigSchema } from "../../../cluster/server/node-config.ts";
@@ -8,6 +7,7 @@ import { loadSecurity } from "../../../cluster/server/security.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { nodeFileSystem, wallClockMs } from "../../../engines/storage/machine.ts";
 import { sleep, type Timer } from "../../measure/time/timer.ts";
+import { tryRead } from "../../system/files.ts";
 import { readNodeConfig } from "./node-settings.ts";
 import { readSharedSettings } from "./process-cluster.ts";
 
@@ -89,15 +89,11 @@ export async function waitForClusterReady(
 
 /** A refusal is a response too, so with TLS the node's own certificate will do. */
 export async function isNodeResponding(dir: string, id: string, address: string): Promise<boolean> {
-  let credentials: ChannelCredentials;
-  try {
-    credentials = loadSecurity(readNodeConfig(dir, id), nodeFileSystem).client;
-  } catch {
-    // The node cannot start with these settings either.
-    return false;
-  }
-  const admin = new AdminClient(address, wallClockMs, credentials);
-  return (await fetchReadiness(admin).finally(() => admin.close())) !== undefined;
+  const credentials = tryRead(() => loadSecurity(readNodeConfig(dir, id), nodeFileSystem).client);
+  // The node cannot start with unreadable settings either.
+  if (credentials === undefined) return false;
+  using admin = new AdminClient(address, wallClockMs, credentials);
+  return (await fetchReadiness(admin)) !== undefined;
 }
 
 /** Returns undefined if the node does not respond. */

@@ -26,6 +26,7 @@ import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../../fau
 import { TcpProxy, type TcpProxyOptions } from "../../faults/tcp-proxy.ts";
 import { sleep, type Timer } from "../../measure/time/timer.ts";
 import { isRunning } from "../../system/data-dir.ts";
+import { readTextOrEmpty, tryRead } from "../../system/files.ts";
 import { createChildEnvironment } from "../../system/process/child-environment.ts";
 import type { MemoryGroups } from "../../system/process/memory-group.ts";
 import { killOnExit } from "../../system/process/reaper.ts";
@@ -196,7 +197,7 @@ interface NodeSettings extends Pick<NodeConfig, "tls" | "tokens"> {
   readonly seeds?: readonly string[];
   readonly nodes?: unknown;
   readonly engine?: unknown;
-  readonly keyspaces?: readonly KeyspaceSettings[];
+  readonly keyspaces?: unknown;
   readonly http?: string;
   readonly readiness?: string;
   readonly wanMs?: unknown;
@@ -204,12 +205,8 @@ interface NodeSettings extends Pick<NodeConfig, "tls" | "tokens"> {
 
 /** Returns undefined if the file is missing or corrupt. */
 export function readSettings(file: string): NodeSettings | undefined {
-  try {
-    const settings: unknown = parse(fs.readFileSync(file, "utf8"));
-    return typeof settings === "object" && settings !== null ? settings : undefined;
-  } catch {
-    return undefined;
-  }
+  const settings: unknown = tryRead(() => parse(fs.readFileSync(file, "utf8")));
+  return typeof settings === "object" && settings !== null ? settings : undefined;
 }
 
 /**
@@ -380,11 +377,7 @@ export function findNodePid(dir: string, id: string): number | undefined {
 /** Returns the command line of a process, or "" if it has exited. */
 function readCommandLine(pid: number): string {
   if (fs.existsSync("/proc/self/cmdline")) {
-    try {
-      return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-    } catch {
-      return "";
-    }
+    return readTextOrEmpty(`/proc/${pid}/cmdline`).replaceAll("\0", " ");
   }
   const args = ["-ww", "-o", "args=", "-p", String(pid)];
   const { error, stdout, stderr } = spawnSync("ps", args, { encoding: "utf8" });
@@ -401,7 +394,7 @@ function readCommandLine(pid: number): string {
 function containsArgs(command: string, part: string): boolean {
   if (fs.existsSync("/proc/self/cmdline") || /[^\n -~]/.test(command))
     return command.includes(part);
-  const pieces = part.split(/[^ -~]+/).map((text) => text.replace(/\W/g, "\\$&"));
+  const pieces = part.split(/[^ -~]+/).map(RegExp.escape);
   return new RegExp(pieces.join("[^/]+")).test(command);
 }
 
@@ -474,9 +467,8 @@ export async function findRespondingNodes(dir: string): Promise<readonly NodeEnt
   const found = await Promise.all(
     candidates.map(async ({ id, address }) => {
       const { cluster = "ringbench" } = readSharedSettings(dir);
-      const admin = new AdminClient(`${cluster}@${address}`, wallClockMs);
+      using admin = new AdminClient(`${cluster}@${address}`, wallClockMs);
       const status = await admin.status().catch(() => undefined);
-      admin.close();
       return status?.node === id;
     }),
   );

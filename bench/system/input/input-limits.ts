@@ -4,6 +4,7 @@
 import { constants } from "node:buffer";
 import fs from "node:fs";
 import v8 from "node:v8";
+import { withDescriptor } from "../files.ts";
 
 /** More could not become a string. */
 export const INPUT_BYTES_MAX = constants.MAX_STRING_LENGTH;
@@ -23,8 +24,7 @@ export function readLimitedFile(file: string): Buffer {
   if (stats.size > INPUT_BYTES_MAX) throw createSizeError();
   if (stats.isFile()) return fs.readFileSync(file);
   // A pipe or a device has no size, and may never end.
-  const descriptor = fs.openSync(file, "r");
-  try {
+  return withDescriptor(file, (descriptor) => {
     const chunk = Buffer.alloc(CHUNK_BYTES);
     const chunks: Buffer[] = [];
     for (let totalBytes = 0; totalBytes <= INPUT_BYTES_MAX;) {
@@ -34,9 +34,7 @@ export function readLimitedFile(file: string): Buffer {
       totalBytes += length;
     }
     throw createSizeError();
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  });
 }
 
 /** The heap that parsers need for a line, a value, and an object or list, by their delimiters. */

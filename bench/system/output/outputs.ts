@@ -8,7 +8,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { findOpenDescriptor, resolveTarget } from "../../../engines/storage/save-file.ts";
-import { listEntries } from "../files.ts";
+import { listEntries, tryRead, withDescriptor } from "../files.ts";
 import { UsageError } from "../usage.ts";
 import type { FileKind } from "./file-kinds.ts";
 
@@ -164,11 +164,7 @@ function resolvePath(file: string): string {
 
 /** Returns undefined if the path leads to no file, for whatever reason. */
 function stat(file: string): fs.BigIntStats | undefined {
-  try {
-    return fs.statSync(file, { bigint: true, throwIfNoEntry: false });
-  } catch {
-    return undefined;
-  }
+  return tryRead(() => fs.statSync(file, { bigint: true, throwIfNoEntry: false }));
 }
 
 function readNames(dir: string): string[] {
@@ -176,11 +172,8 @@ function readNames(dir: string): string[] {
 }
 
 function readStart(file: string): string {
-  const descriptor = fs.openSync(file, "r");
-  try {
+  return withDescriptor(file, (descriptor) => {
     const bytes = Buffer.alloc(START_BYTES);
     return bytes.toString("utf8", 0, fs.readSync(descriptor, bytes));
-  } finally {
-    fs.closeSync(descriptor);
-  }
+  });
 }

@@ -1,6 +1,7 @@
 // Runs a child process to its end, and leaves nothing behind if it is aborted or this one exits.
 
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
+import { onAbort } from "../on-abort.ts";
 import { signalAll } from "./process-tree.ts";
 import { killOnExit } from "./reaper.ts";
 
@@ -17,7 +18,7 @@ interface ProcessEnd {
  *
  * @param onSpawn receives the process, whose output is decoded as UTF-8 and must be read
  */
-export function runProcess(
+export async function runProcess(
   [program = "", ...args]: readonly string[],
   { signal, ...options }: Pick<SpawnOptions, "cwd" | "env" | "stdio" | "detached" | "signal">,
   onSpawn?: (child: ChildProcess) => void,
@@ -28,12 +29,11 @@ export function runProcess(
   for (const stream of [child.stdout, child.stderr]) stream?.setEncoding("utf8");
   onSpawn?.(child);
   const stop = () => (options.detached ? signalGroup(child, "SIGTERM") : child.kill("SIGKILL"));
-  if (signal?.aborted) stop();
-  signal?.addEventListener("abort", stop);
-  return new Promise<ProcessEnd>((resolve) => {
+  using _listener = onAbort(signal, stop);
+  return await new Promise<ProcessEnd>((resolve) => {
     child.on("error", (startError) => resolve({ code: null, startError }));
     child.on("close", (code, exitSignal) => resolve({ code, exitSignal }));
-  }).finally(() => signal?.removeEventListener("abort", stop));
+  });
 }
 
 export function signalGroup({ pid }: ChildProcess, name: NodeJS.Signals): void {

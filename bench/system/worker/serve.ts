@@ -51,7 +51,7 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
     }
     // Node saves its compile cache only on a normal exit, and this process may be killed as soon as
     // it has responded.
-    module.flushCompileCache?.();
+    module.flushCompileCache();
     send(response);
   });
   process.on("disconnect", () => process.exit());

@@ -15,6 +15,7 @@
 
 import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
+import { findPartitionPoint } from "../../../engines/partition-point.ts";
 import { positionOf } from "../../ring/position.ts";
 import type { NodeProbes } from "../../runtime.ts";
 import { NO_HASH, tryComputeRecordHash } from "../../versioning/codec.ts";
@@ -169,12 +170,7 @@ function collectNotes({ records }: JournalContent): Notes {
 
 /** The trees must be in the order of their ends, so only the first can wrap around the ring. */
 function findTree(trees: readonly HashTree[], position: number): HashTree | undefined {
-  let low = 0;
-  for (let high = trees.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if (trees[middle]!.partition.to < position) low = middle + 1;
-    else high = middle;
-  }
-  const tree = trees[low] ?? trees[0];
+  const index = findPartitionPoint(trees, (tree) => tree.partition.to < position);
+  const tree = trees[index] ?? trees[0];
   return tree?.partition.has(position) === true ? tree : undefined;
 }

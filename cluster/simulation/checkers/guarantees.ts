@@ -78,6 +78,14 @@ function checkSiblingKeyspace(
   ];
 }
 
+/** Checks that the replicas of a dvv keyspace hold every acknowledged write, and no stale one. */
+export function checkStoredSiblings({ history, final }: ClusterRun): Verdict[] {
+  return [
+    checkLostWrites(history, { conflicts: "siblings", final }),
+    checkSiblings(history, { final }),
+  ];
+}
+
 /** Checks for stale reads. If the settings do not guarantee regular reads, only counts them. */
 function checkOrCountStaleReads(history: readonly HistoryEvent[], isClaimed: boolean): Verdict {
   const verdict = checkRegular(history, { values: "siblings" });

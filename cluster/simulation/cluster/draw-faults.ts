@@ -10,6 +10,7 @@
 //  3. Faults that the stores' durability level is not meant to survive are omitted.
 //  4. Disk losses are limited so that at least one copy of every acknowledged write survives.
 
+import { shuffle } from "../../membership/member.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { survives } from "../envelope.ts";
 import type { PartitionFault, SimulatedFault } from "../world/faults.ts";
@@ -93,7 +94,7 @@ function drawPartitionVariant(
 ): SimulatedFault {
   const nodes = shape.ringNodes.map(({ id }) => id);
   const { atMs, forMs } = fault;
-  const order = shuffle(random, nodes);
+  const order = shuffle([...nodes], random);
   const half = Math.floor(nodes.length / 2);
   switch (random.nextBelow(6)) {
     case 0:
@@ -121,8 +122,8 @@ function drawSwizzle(
   { atMs, forMs }: { readonly atMs: number; readonly forMs: number },
   nodes: readonly NodeId[],
 ): SimulatedFault[] {
-  const group = shuffle(random, nodes).slice(0, 1 + random.nextBelow(nodes.length));
-  const releaseOrder = shuffle(random, group);
+  const group = shuffle([...nodes], random).slice(0, 1 + random.nextBelow(nodes.length));
+  const releaseOrder = shuffle([...group], random);
   const step = forMs / (2 * group.length);
   return group.map((node, i) => {
     const from = Math.floor(i * step);
@@ -146,13 +147,4 @@ function limitDiskLosses(
     if (fits) lost.add(fault.node);
     return fits;
   });
-}
-
-function shuffle(random: RandomStream, nodes: readonly NodeId[]): NodeId[] {
-  const list = [...nodes];
-  for (let i = list.length - 1; i > 0; i--) {
-    const k = random.nextBelow(i + 1);
-    [list[i], list[k]] = [list[k]!, list[i]!];
-  }
-  return list;
 }

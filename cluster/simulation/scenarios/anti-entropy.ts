@@ -9,13 +9,11 @@
 //  3. From then on, every anti-entropy comparison must find equal replicas.
 
 import type { Verdict } from "../../checking/history.ts";
-import { checkLostWrites } from "../../checking/lost-writes.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims } from "../checkers/claims.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import { IndexChecker } from "../checkers/index-state.ts";
 import {
   buildTimeCounts,
@@ -145,14 +143,12 @@ export const antiEntropy = createClusterScenario({
   draw,
   createExtension: (plan) => new IndexChecker(plan),
   check: async (run, _plan, indexes) => {
-    const { history, final } = run;
     const counts = collectCounts(run);
     const verdicts = [
       checkRepair(run, counts.after.keys),
       checkReplicaConvergence(run),
       await indexes.finish(),
-      checkLostWrites(history, { conflicts: "siblings", final }),
-      checkSiblings(history, { final }),
+      ...checkStoredSiblings(run),
     ];
     return { verdicts, counts };
   },

@@ -5,9 +5,7 @@
 // The cluster's guarantees are checked as in any scenario, and the scaling decisions by
 // checkers/scaling.ts.
 
-import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { NodeEvent, NodeParts } from "../../node-parts.ts";
@@ -21,7 +19,7 @@ import { encodeOwnership, getActiveRings } from "../../ownership/ownership.ts";
 import type { RingNode } from "../../ring/nodes.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import {
   checkAutoscaling,
@@ -338,7 +336,7 @@ export const autoscale = createClusterScenario({
     });
   },
   check: (run, { shape, settings, chaosMs }, { plans, samples, conflictingEpochs }) => {
-    const { history, final, world, auditMs } = run;
+    const { history, world, auditMs } = run;
     const day: ObservedDay = {
       plans,
       samples,
@@ -346,8 +344,7 @@ export const autoscale = createClusterScenario({
       settings: createAutoscale(settings),
     };
     const verdicts = [
-      checkLostWrites(history, { conflicts: "siblings", final }),
-      checkSiblings(history, { final }),
+      ...checkStoredSiblings(run),
       ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
       checkReplicaConvergence(run),
       checkRequestLiveness(history, auditMs),

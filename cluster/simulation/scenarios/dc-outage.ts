@@ -18,15 +18,13 @@
 //  O3. CATCH_UP_MAX_MS after the return of the data centre, all replicas have caught up.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
-import { checkLostWrites } from "../../checking/lost-writes.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { Level } from "../../replication/consistency.ts";
 import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import {
   buildTimeCounts,
   computeScenarioMetrics,
@@ -391,7 +389,7 @@ export const dcOutage = createComparisonScenario({
     ];
   },
   check: (_name, run, plan) => {
-    const { history, final, catchUps } = run;
+    const { catchUps } = run;
     const { replicas } = plan.shape.keyspace;
     const survivingDcs = Object.keys(replicas).filter((dc) => dc !== plan.lostDc);
     const groups = LEVELS.flatMap((level) => [
@@ -403,8 +401,7 @@ export const dcOutage = createComparisonScenario({
       checkCatchUp(catchUps),
       checkResponseMetadata(run, plan.shape, false),
       checkReplicaConvergence(run),
-      checkLostWrites(history, { conflicts: "siblings", final }),
-      checkSiblings(history, { final }),
+      ...checkStoredSiblings(run),
     ];
     return {
       verdicts,

@@ -20,12 +20,11 @@
 import { sum } from "../../../engines/sum.ts";
 import type { Verdict, Violation } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { HintLimits } from "../../replication/hint-store.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { divideOrZero } from "../checkers/claims.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import { checkResponseMetadata } from "../checkers/responses.ts";
 import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
@@ -369,12 +368,11 @@ export const hintsScenario = createClusterScenario({
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   check: (run, plan) => {
-    const { history, final, world, auditMs, hints } = run;
+    const { history, world, auditMs, hints } = run;
     const { shape, faults } = plan;
     const hasDuplicates = faults.some(({ kind }) => kind === "flaky");
     const verdicts = [
-      checkLostWrites(history, { conflicts: "siblings", final }),
-      checkSiblings(history, { final }),
+      ...checkStoredSiblings(run),
       checkReplicaCount(run, shape),
       checkHintLedgers(hints.values()),
       checkHintLimits(run, shape.hints),

@@ -11,15 +11,13 @@
 // its existing actor epochs (versioning/replica-versions.ts).
 
 import type { Verdict } from "../../checking/history.ts";
-import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { createPolicy } from "../../versioning/policy.ts";
 import { checkScenarioClaims } from "../checkers/claims.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import {
   buildTimeCounts,
   computeScenarioMetrics,
@@ -193,7 +191,7 @@ export const rollingRestart = createComparisonScenario({
     },
   ],
   check: async (name, run, { shape }) => {
-    const { history, final } = run;
+    const { history } = run;
     const counts = collectCounts(run);
     const epochsTaken = await countEpochs(run, shape);
     const verdicts = [
@@ -201,8 +199,7 @@ export const rollingRestart = createComparisonScenario({
       ...(name === "stopped" ? [checkGracefulShutdowns(run, counts.repair.keys, epochsTaken)] : []),
       checkReplicaConvergence(run),
       checkRegular(history, { values: "siblings" }),
-      checkLostWrites(history, { conflicts: "siblings", final }),
-      checkSiblings(history, { final }),
+      ...checkStoredSiblings(run),
     ];
     return { verdicts, counts: { ...counts, epochsTaken } };
   },

@@ -15,15 +15,13 @@
 //  - Everywhere: the disks of most nodes are corrupted at once, each in the records of different
 //    keys. No store is intact, but no record is corrupt on all nodes.
 
-import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
-import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { divideOrZero } from "../checkers/claims.ts";
-import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
@@ -361,10 +359,9 @@ function createLossScenario(name: Loss, description: string): Scenario {
     },
     draw: createPlanGenerator(name),
     check: (run, { shape }) => {
-      const { history, final, world, auditMs } = run;
+      const { history, world, auditMs } = run;
       const verdicts = [
-        checkLostWrites(history, { conflicts: "siblings", final }),
-        checkSiblings(history, { final }),
+        ...checkStoredSiblings(run),
         ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
         checkReplicaConvergence(run),
         checkRequestLiveness(history, auditMs),

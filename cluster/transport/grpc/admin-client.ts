@@ -108,6 +108,10 @@ export class AdminClient {
     this.#client.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   /**
    * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
    * Its `cause` is the gRPC error.

@@ -11,9 +11,7 @@ import type { CaseContext, ConformanceCase } from "../case.ts";
 import { expect, expectBytes, expectCode } from "../expect.ts";
 import type { EngineThreadRequest, EngineThreadResponse, ThreadData } from "./thread.ts";
 
-const WORKER_ENTRY = createWorkerEntry(
-  new URL(import.meta.url.endsWith(".ts") ? "./thread.ts" : "./thread.js", import.meta.url),
-);
+const WORKER_ENTRY = createWorkerEntry(new URL("./thread.ts", import.meta.url));
 
 /** The number of batches that are written while another thread reads. */
 const BATCHES = 2000;

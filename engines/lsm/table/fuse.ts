@@ -16,6 +16,8 @@
 // If keys are left in step 1, the next seed is tried; if all seeds fail, the number of slots is
 // increased.
 
+import { findPartitionPoint } from "../../partition-point.ts";
+
 const HEADER_BYTES = 8;
 const SEED_BYTES = 4;
 /** A slot is read as three bytes, so two bytes of padding follow the last slot. */
@@ -162,14 +164,7 @@ class FuseBuilder {
   /** Returns the index in `#keys` at which the partition ends. */
   #findPartitionEnd(partition: number): number {
     const limit = ((partition + 1) * 0x1_0000_0000) / this.#partitionCount;
-    let low = 0;
-    let high = this.#keys.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#keys[middle]! < limit) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return findPartitionPoint(this.#keys, (key) => key < limit);
   }
 
   /** Step 1, for the keys of a partition. Returns false if peeling fails with every seed. */

@@ -2,7 +2,7 @@
 // databases: the conclusion, and one table with each store's performance and the failures in which
 // it may lose data. The table has few columns so that it fits on a phone.
 
-import { computeSpread, type Group, type Spread } from "../../analysis/groups.ts";
+import { computeSpread, type Group } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
 import {
   getRowClock,
@@ -24,6 +24,7 @@ import { labelSettledRate } from "../../text/unreclaimed-text.ts";
 import { renderDriverShare } from "../html/driver-share-markup.ts";
 import { html, type Markup, renderSubjectName } from "../html/markup.ts";
 import { renderProblemNote } from "../html/problem-note.ts";
+import { renderRange } from "../html/range.ts";
 import { type PageRow, type RowGroup, renderTable } from "../html/table.ts";
 
 export function renderSameWorkloadSection(
@@ -86,19 +87,6 @@ function buildStoreRow(group: Group, isFastest: boolean, highest: number): PageR
 function describeCopies({ cluster }: Row): string {
   const copies = cluster?.n ?? 1;
   return copies === 1 ? "1 copy" : `${copies} copies`;
-}
-
-function renderRange(
-  values: Spread | undefined,
-  format: (value: number) => string,
-  below?: Markup,
-): Markup {
-  if (values === undefined) return html`${ABSENT}`;
-  const range =
-    values.count > 1
-      ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
-      : undefined;
-  return html`${format(values.median)}${range}${below}`;
 }
 
 /**

@@ -29,7 +29,6 @@ import { computeFoundKeyFraction, hasSteps } from "../../analysis/metrics/steps.
 import { formatNameWithProblem, SPEED_METRICS } from "../../analysis/problems.ts";
 import { summarizeRankingMetric } from "../../analysis/verdict.ts";
 import {
-  ABSENT,
   formatBytes,
   formatCount,
   formatDigits,
@@ -77,6 +76,7 @@ import {
 import { renderDriverShare } from "../html/driver-share-markup.ts";
 import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
 import { renderProblemNote } from "../html/problem-note.ts";
+import { renderRange } from "../html/range.ts";
 import { renderTable } from "../html/table.ts";
 import { renderEventTables } from "./event-tables.ts";
 
@@ -458,13 +458,7 @@ function renderSettledRate(settled: Spread | undefined, unit: Unit, rows: readon
 }
 
 function renderSpread(values: Spread | undefined, unit: Unit): Markup {
-  if (values === undefined) return html`${ABSENT}`;
-  const format = (value: number) => formatValue(value / unit.size);
-  const range =
-    values.count > 1
-      ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
-      : undefined;
-  return html`${format(values.median)}${range}`;
+  return renderRange(values, (value) => formatValue(value / unit.size));
 }
 
 function formatValue(value: number): string {

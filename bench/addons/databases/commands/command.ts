@@ -6,9 +6,9 @@ import { DURABILITIES } from "../../../../engines/engine.ts";
 import type { StartedStore } from "../../../../reports/model/commands/cluster.ts";
 import { redactPasswords } from "../../../../reports/redaction/commands.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
-import { sleepOrAbort } from "../../../cli/commands/cluster/watch-nodes.ts";
 import type { CliContext } from "../../../cli/context.ts";
 import { Interrupt } from "../../../cli/terminal/interrupt.ts";
+import { sleep } from "../../../measure/time/timer.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { NODE_ADDRESS } from "../../../stores/cluster/node-address.ts";
 import type { StoreError } from "../../../system/store-error.ts";
@@ -116,7 +116,7 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
       );
     while (!interrupt.signal.aborted) {
       controller.reportChanges();
-      await sleepOrAbort(context, WATCH_INTERVAL_MS, interrupt.signal);
+      await sleep(context.timer, WATCH_INTERVAL_MS * 1e6, interrupt.signal);
     }
   } finally {
     stopListening();

@@ -79,12 +79,8 @@ export class AdminTarget {
 
   async callNode<T>(address: string, run: (admin: AdminClient) => Promise<T>): Promise<T> {
     const { credentials, token } = this.#credentials;
-    const admin = new AdminClient(address, wallClockMs, credentials, token);
-    try {
-      return await run(admin);
-    } finally {
-      admin.close();
-    }
+    using admin = new AdminClient(address, wallClockMs, credentials, token);
+    return await run(admin);
   }
 
   async #findContact(): Promise<string> {

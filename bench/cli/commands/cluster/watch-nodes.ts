@@ -45,7 +45,3 @@ export async function watchNodes(
     }
   }
 }
-
-export function sleepOrAbort({ timer }: CliContext, ms: number, signal: AbortSignal) {
-  return sleep(timer, ms * 1e6, signal);
-}

@@ -2,6 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { readTextOrEmpty } from "../../../system/files.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 
@@ -41,11 +42,7 @@ export function readRepository(dir: string): Repository {
     );
   }
   const read = (file: string) => {
-    try {
-      return fs.readFileSync(path.join(dir, file), "utf8");
-    } catch {
-      return "";
-    }
+    return readTextOrEmpty(path.join(dir, file));
   };
   return { dir, manifest: readManifest(dir), files: listSourceFiles(dir, "").sort(), read };
 }
