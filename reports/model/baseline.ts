@@ -2,10 +2,10 @@
 
 import { z } from "zod";
 
-export const BASELINE_VERSION = 1;
+export const BASELINE_VERSION = 2;
 export const BASELINE_KIND = "gate-baseline";
 
-/** The only metrics that earlier releases accept in a baseline's `figures` field. */
+/** The throughput and the latencies, by their importance in a closed loop. */
 export const SPEED_METRICS = ["opsPerSec", "p99", "p50", "mean", "p95", "p999", "max"] as const;
 
 /**
@@ -17,9 +17,10 @@ export const FAILED_OPERATIONS = ["none", "left out", "unknown", "counted"] as c
 export type FailedOperations = (typeof FAILED_OPERATIONS)[number];
 
 const stringRecord = z.record(z.string(), z.string());
+const valuesSchema = z.record(z.string(), z.array(z.number()));
 export const baselineSchema = z.object({
   kind: z.literal(BASELINE_KIND),
-  baselineVersion: z.literal(BASELINE_VERSION),
+  baselineVersion: z.literal([1, BASELINE_VERSION]),
   title: z.string(),
   startedAt: z.string(),
   commit: z.string().optional(),
@@ -42,24 +43,27 @@ export const baselineSchema = z.object({
       of: z.string(),
       conditions: z.array(z.string()),
       failed: z.enum(FAILED_OPERATIONS).default("unknown"),
-      /** The value of each throughput and latency metric in each run. */
-      figures: z.partialRecord(z.enum(SPEED_METRICS), z.array(z.number().nonnegative())),
-      /**
-       * All other metrics. Earlier releases ignore this field, but would reject them in `figures`.
-       */
-      metrics: z.record(z.string(), z.array(z.number())).default({}),
+      /** The value of each metric in each run. */
+      figures: valuesSchema.refine(
+        (values) => SPEED_METRICS.every((name) => !values[name]?.some((value) => value < 0)),
+        "a throughput or latency is negative",
+      ),
+      /** In version 1: the values of the metrics other than throughput and latency. */
+      metrics: valuesSchema.optional(),
       /** The latencies without what a late load generator may have added, where they differ. */
       floors: z.record(z.string(), z.array(z.number().positive())).optional(),
       /** The rates that are only lower bounds, because the load generator held up the clients. */
       heldUp: z.array(z.string()).optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
-      /** The metrics that a release without `costsRevision` would have measured differently. */
+      /** In version 1: the metrics whose revision is at least 2. */
       redefined: z.array(z.string()).optional(),
-      /** The `costsRevision` that has last changed a metric, where that is above 2. */
+      /** The `costsRevision` that has last changed a metric, if any has. */
       revisions: z.record(z.string(), z.int().positive()).optional(),
       /** Whether a single engine ran in time slices. Earlier releases did not record it. */
       sliced: z.boolean().optional(),
     }),
   ),
 });
+
+export type Baseline = z.infer<typeof baselineSchema>;

@@ -7,12 +7,12 @@ import {
   baselineSchema,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { inferSlicedSubjects, isOpenLoopCondition } from "../../../reports/stored/gate-keys.ts";
+import { upgradeBaselineGroups } from "../../../reports/stored/baseline.ts";
+import { isOpenLoopCondition } from "../../../reports/stored/gate-keys.ts";
 import { createLostRun } from "./excluded-runs.ts";
 import {
   combineFailureCounting,
   createMetricLabels,
-  isSpeedMetric,
   listMetrics,
   type MetricRuns,
   type RunSet,
@@ -30,19 +30,14 @@ export function isBaseline(value: unknown): boolean {
 /**
  * Formats a baseline file: only the values that a gate needs, with one line per group, so that it
  * is small enough to commit. Fields may be added to the format; any other change requires a new
- * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
+ * version.
  */
 export function formatBaseline(set: RunSet): string {
   const { metrics, title, startedAt, commit, machine, configuration, gate, adapters } = set;
   const metadata = { title, startedAt, commit, machine, configuration, gate, adapters };
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
-    const list = (isSpeedGroup: boolean) => {
-      const selected = group!.filter(
-        ({ metricName }) => isSpeedMetric(metricName) === isSpeedGroup,
-      );
-      return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
-    };
+    const figures = Object.fromEntries(group!.map((runs) => [runs.metricName, roundValues(runs)]));
     const late = group!.flatMap((runs) => {
       return runs.floors ? [[runs.metricName, roundValues({ ...runs, values: runs.floors })]] : [];
     });
@@ -50,20 +45,18 @@ export function formatBaseline(set: RunSet): string {
     const shares = group!.flatMap(({ metricName, driverShare }) => {
       return driverShare ? [[metricName, Number(driverShare.toPrecision(DIGITS))]] : [];
     });
-    const redefined = group!.flatMap((runs) => (runs.revision ? runs.metricName : []));
-    const revisions = group!.flatMap(({ metricName, revision = 1 }) => {
-      return revision > 2 ? [[metricName, revision]] : [];
+    const revisions = group!.flatMap(({ metricName, revision }) => {
+      return revision ? [[metricName, revision]] : [];
     });
     const heldUp = group!.flatMap((runs) => (runs.isHeldUp ? runs.metricName : []));
     const more = {
       ...floors,
       ...(heldUp.length > 0 && { heldUp }),
-      ...(redefined.length > 0 && { redefined }),
       ...(revisions.length > 0 && { revisions: Object.fromEntries(revisions) }),
       sliced: group!.find(({ isSliced }) => isSliced !== undefined)?.isSliced,
       ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
     };
-    return { of, conditions, failed, figures: list(true), metrics: list(false), ...more };
+    return { of, conditions, failed, figures, ...more };
   });
   const header = {
     kind: BASELINE_KIND,
@@ -94,7 +87,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     kind: _,
     baselineVersion: __,
     latencyUnit,
-    groups,
+    groups: ___,
     commit,
     gate,
     lacksTrailer,
@@ -105,10 +98,9 @@ export function parseBaseline(value: unknown, file: string): RunSet {
       `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
     throw new ReportError("REPORT_SCHEMA", message, "latencyUnit");
   }
-  const inferred = inferSlicedSubjects(new Map(groups.map((each) => [each.of, each.conditions])));
-  const metrics = groups.flatMap(({ of, conditions, failed, ...group }) => {
-    const isSliced = group.sliced ?? (inferred.has(of) || undefined);
-    const stored = new Map(Object.entries({ ...group.metrics, ...group.figures }));
+  const groups = upgradeBaselineGroups(parsed.data);
+  const metrics = groups.flatMap(({ of, conditions, failed, sliced: isSliced, ...group }) => {
+    const stored = new Map(Object.entries(group.figures));
     const isOpenLoop = conditions.some(isOpenLoopCondition);
     // The key order in the file is ignored, so that tools that sort JSON keys cannot change which
     // metrics are selected.
@@ -116,6 +108,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
       const floors = group.floors?.[metric.name];
+      const revision = group.revisions[metric.name];
       const driverShare = group.driverShares?.[metric.name];
       return [
         {
@@ -125,9 +118,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
           ...(floors?.length === values.length && { floors }),
           ...(driverShare && { driverShare }),
           ...(group.heldUp?.includes(metric.name) && { isHeldUp: true }),
-          ...(group.redefined?.includes(metric.name) && {
-            revision: group.revisions?.[metric.name] ?? 2,
-          }),
+          ...(revision && { revision }),
           ...(isSliced !== undefined && dependsOnSlices(metric) && { isSliced }),
           ...combineFailureCounting([failed]),
         },

@@ -151,8 +151,7 @@ export interface MetricRuns extends MetricDefinition {
 
 /**
  * The speed metrics (throughput and latency) in order of importance. The default metrics are chosen
- * from these, and earlier releases accept no others in baselines and histories. In an open loop the
- * rate is an input, so it ranks lower.
+ * from these. In an open loop the rate is an input, so it ranks lower.
  */
 const SPEED_BY_LOOP = {
   closed: SPEED_METRICS,

@@ -396,11 +396,17 @@ describe("a head that is faster because it does different work is not an improve
   });
 });
 
-// `figures` is the baseline's original field for metrics. Newer metrics are stored in `metrics`.
-test("a baseline's `figures` holds only metric names that earlier releases accept", () => {
-  const [{ figures, metrics }] = JSON.parse(formatBaseline(base)).groups;
-  expect(Object.keys(figures).sort().join()).toBe("max,mean,opsPerSec,p50,p95,p99,p999");
-  expect(metrics).toHaveProperty("settledOpsPerSec");
+test("a baseline of version 1, which splits its values and revisions, reads like today's", () => {
+  const stored = JSON.parse(formatBaseline(base));
+  const [{ figures, ...group }] = stored.groups;
+  const { settledOpsPerSec, ...others } = figures;
+  const read = (baselineVersion: number, fields: object) =>
+    parseBaseline({ ...stored, baselineVersion, groups: [{ ...group, ...fields }] }, "");
+  const current = read(2, { figures, revisions: { p99: 2, settledOpsPerSec: 3 } });
+  expect(current.metrics.flatMap(({ revision }) => revision ?? [])).toEqual([2, 3]);
+  const marks = { redefined: ["p99", "settledOpsPerSec"], revisions: { settledOpsPerSec: 3 } };
+  expect(read(1, { figures: others, metrics: { settledOpsPerSec }, ...marks })).toEqual(current);
+  expect(() => read(2, { figures: { p99: [-1] } })).toThrow(/figures: .* negative/);
 });
 
 describe("a history", () => {
