@@ -2,38 +2,34 @@
 // exported separately, as `ringbench/conformance`.
 
 export { WriteBatch } from "./batch.ts";
-export {
-  type Batch,
-  type BatchVisitor,
-  type Capabilities,
-  type Cursor,
-  DURABILITIES,
-  type Durability,
-  type Engine,
-  type EngineEvent,
-  type EngineHandle,
-  type EngineModule,
-  type EngineOptions,
-  type EngineProfile,
-  type EngineStats,
-  type ExportedSettings,
-  KEY_BYTES_MAX,
-  type MaybePromise,
-  type ScanChunk,
-  type ScanOptions,
-  type Snapshot,
-  VALUE_BYTES_MIN_SUPPORTED,
-  type VerifyProblem,
-  type VerifyReport,
+export type {
+  Batch,
+  BatchVisitor,
+  Capabilities,
+  Cursor,
+  Durability,
+  Engine,
+  EngineEvent,
+  EngineHandle,
+  EngineModule,
+  EngineOptions,
+  EngineProfile,
+  EngineStats,
+  ExportedSettings,
+  MaybePromise,
+  ScanChunk,
+  ScanOptions,
+  Snapshot,
+  VerifyProblem,
+  VerifyReport,
 } from "./engine.ts";
 export { corruption, EngineError, type EngineErrorCode, ioError } from "./errors.ts";
 export {
-  completeOptions,
   type OpenEngineOptions,
   readSettings,
   type SettingValues,
 } from "./options.ts";
-export { engineNames, loadEngine, openEngine } from "./registry.ts";
+export { loadEngine, openEngine } from "./registry.ts";
 export type {
   BooleanSetting,
   ChoiceSetting,
@@ -44,4 +40,4 @@ export type {
 } from "./setting-specs.ts";
 export type { File, FileSystem, FolderLock, OpenMode } from "./storage/filesystem.ts";
 export { claimFolder, type FolderIdentity } from "./storage/folder.ts";
-export { type Clock, nodeFileSystem, systemClock } from "./storage/machine.ts";
+export { type Clock, nodeFileSystem } from "./storage/machine.ts";

@@ -23,8 +23,7 @@ import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { RELEASES, type Release } from "./promises/releases.ts";
-import withdrawnExports from "./promises/withdrawn-exports.json" with { type: "json" };
+import { SURFACE } from "./promises/releases.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { copyTarball } from "./support/tarball.ts";
 import { readText } from "./tidy/checkout.ts";
@@ -194,12 +193,10 @@ function listEngines(result: string): string[] {
   return [...new Set(rows.map(({ engine }) => engine))];
 }
 
-/** Returns a program that imports every value of a release, and prints `all`. */
-function formatImports(exports: Release["exports"]): string {
-  const lines = Object.entries(exports).map(([subpath, { values }], i) => {
-    const withdrawn = (withdrawnExports as Record<string, string[]>)[subpath] ?? [];
-    const promised = values.filter((name) => !withdrawn.includes(name));
-    const names = promised.map((name) => `${name} as ${name}${i}`).join(", ");
+/** Returns a program that imports every promised value, and prints `all`. */
+function formatImports(): string {
+  const lines = Object.entries(SURFACE.exports).map(([subpath, { values }], i) => {
+    const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
     return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
   });
   return `${lines.join("\n")}\nconsole.log("all");\n`;
@@ -260,8 +257,8 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
 
   test("help refers to docs pages that exist", () => checkHelpPage(projectDir));
 
-  test.each(RELEASES)("the promised exports of $commit can be imported", async ({ exports }) => {
-    writeFileSync(join(projectDir, "imports.js"), formatImports(exports));
+  test("the promised exports can be imported", async () => {
+    writeFileSync(join(projectDir, "imports.js"), formatImports());
     const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: projectDir });
     expect(stdout).toBe("all\n");
   });

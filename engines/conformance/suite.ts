@@ -32,13 +32,12 @@ import { statsCases } from "./cases/stats.ts";
 import { threadsCases } from "./cases/threads.ts";
 import { describeError, InconclusiveError } from "./expect.ts";
 
-export type { ConformanceCase, ConformanceOptions } from "./case.ts";
-export { RULES, type Rule } from "./case.ts";
+export type { ConformanceCase, ConformanceOptions, Rule } from "./case.ts";
 
 /** The part of a result that describes the case. */
 interface ConformanceCaseInfo {
   readonly name: string;
-  /** The rule of the contract that the case tests, as a key of `RULES`. */
+  /** The rule of the contract that the case tests. */
   readonly rule: Rule;
   /**
    * The declared capabilities that the case tests, such as "scanIsolation" or "durability sync".

@@ -32,7 +32,6 @@ import {
 } from "./level-store.ts";
 import type { Format } from "./text.ts";
 
-export { LevelError } from "./level-error.ts";
 export type { RingbenchLevelOptions } from "./level-options.ts";
 
 interface SnapshotOption {

@@ -27,8 +27,6 @@ const KINDS =
   "ENGINE|WORKLOAD|REPORT|HDR|HISTORY|PBS|RING|VERSION|CLUSTER|SIMULATION|GATE|STORE|MEASUREMENT";
 const CODE = new RegExp(`["'\`]((?:${KINDS})_[A-Z_]+)["'\`]`, "g");
 const FOLDERS = ["engines", "cluster", "workloads", "reports", "bench"];
-/** Only earlier releases throw these codes, so the page on compatibility explains them instead. */
-const FORMER_CODES = ["VERSION_CLOCK_DRIFT"];
 
 function findCodes(text: string): string[] {
   return [...text.matchAll(CODE)].map(([, code]) => code!);
@@ -78,12 +76,7 @@ const listed = rows.map(([code]) => findCodes(code!)[0] ?? `no code in ${code}`)
 
 describe("the table of error codes", () => {
   test("lists every current code in the sources exactly once, and no other", () => {
-    expect([...listed, ...FORMER_CODES].sort()).toEqual(findCodesInSources());
-  });
-
-  test("leaves the codes of earlier releases to the page on compatibility", () => {
-    const text = fs.readFileSync(path.join(ROOT, "docs", "reference", "compatibility.md"), "utf8");
-    expect(findCodes(text)).toEqual(expect.arrayContaining(FORMER_CODES));
+    expect(listed.toSorted()).toEqual(findCodesInSources());
   });
 
   test.each(rows)("%s has a cause, advice and the correct exit code", (code, ...cells) => {

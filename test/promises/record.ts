@@ -1,7 +1,7 @@
 // Records what a release promises to keep compatible. `npm run -s promises:record` uses the code of
 // the checkout to write two files:
 //
-// - releases/COMMIT.json: the commands, JSON fields and exports that programs depend on.
+// - surface.json: the commands, JSON fields and exports that programs depend on.
 // - releases/COMMIT.tar.gz: a sample of every kind of folder and file that ringbench reads back.
 
 import { execFileSync, spawnSync } from "node:child_process";
@@ -9,7 +9,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { engineNames } from "../../engines/public.ts";
+import { engineNames } from "../../engines/registry.ts";
 import { runProgram } from "../support/run-program.ts";
 import { readExportSurface } from "./exports.ts";
 import { startProgram } from "./program.ts";
@@ -127,8 +127,9 @@ try {
     exports: await readExportSurface(),
     documents: await readDocumentSurface(),
   };
-  fs.writeFileSync(`${target}.json`, JSON.stringify(surface));
-  execFileSync("npx", ["biome", "format", "--write", `${target}.json`]);
+  const surfaceFile = path.join(import.meta.dirname, "surface.json");
+  fs.writeFileSync(surfaceFile, JSON.stringify(surface));
+  execFileSync("npx", ["biome", "format", "--write", surfaceFile]);
 } finally {
   fs.rmSync(tempDir, { recursive: true, force: true });
 }

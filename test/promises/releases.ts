@@ -1,4 +1,4 @@
-// The releases that must stay compatible: one for each commit that record.ts has recorded.
+// What record.ts has recorded: the data of each release, and the interface of the newest one.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -7,8 +7,11 @@ import type { Exports } from "./exports.ts";
 
 const RELEASES_DIR = path.join(import.meta.dirname, "releases");
 
-export interface Release {
+interface Release {
   readonly commit: string;
+}
+
+interface Surface {
   /** The arguments and flags of each command. */
   readonly commands: Readonly<Record<string, readonly string[]>>;
   /** The exported names of each entry point of the package. */
@@ -17,13 +20,13 @@ export interface Release {
   readonly documents: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
 }
 
+export const SURFACE: Surface = JSON.parse(
+  fs.readFileSync(path.join(import.meta.dirname, "surface.json"), "utf8"),
+);
+
 export const RELEASES: readonly Release[] = fs
   .readdirSync(RELEASES_DIR)
-  .filter((name) => name.endsWith(".json"))
-  .map((name) => ({
-    commit: path.parse(name).name,
-    ...JSON.parse(fs.readFileSync(path.join(RELEASES_DIR, name), "utf8")),
-  }));
+  .map((name) => ({ commit: path.basename(name, ".tar.gz") }));
 
 const getArchivePath = ({ commit }: Release): string => path.join(RELEASES_DIR, `${commit}.tar.gz`);
 

@@ -17,7 +17,6 @@ import {
   listStepMetrics,
   METRICS,
   type Metric,
-  SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics/metrics.ts";
 import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import type { ChartPaths } from "../../../reports/model/commands/written-files.ts";
@@ -160,7 +159,7 @@ function parseSeriesLabels(args: readonly string[], charts: readonly NamedChart[
   return new Map(labels);
 }
 
-/** Writes each file twice, because papers and scripts refer to the names of earlier releases. */
+/** Writes each file twice, under a short name and under one that says what it shows. */
 function saveCharts(
   dir: string,
   charts: readonly NamedChart[],
@@ -244,8 +243,6 @@ function selectCharts(name: string, specs: readonly ChartSpec[], result: Result)
 }
 
 function findChartMetric(name: string, { rows }: Result): Metric | undefined {
-  // This was the metric's title in earlier releases.
-  if (name === "Operations per second, compacted") return SETTLED_OPS_PER_SEC;
   return (
     [...METRICS, ...listStepMetrics(rows)].find(({ title }) => title === name) ?? findMetric(name)
   );

@@ -3,5 +3,4 @@
 export type { StorePromise } from "../../../reports/model/result.ts";
 export type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
 export { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-export { STORE_CASES, type StoreCase, type StoreCaseContext } from "./conformance.ts";
 export type { ServedKind, ServedStore, SpaceOwner, StoreUse } from "./served-store.ts";

@@ -38,12 +38,8 @@ import { EngineError } from "../../errors.ts";
 import { compareKeys } from "../../storage/keys.ts";
 import { sum } from "../../sum.ts";
 import { firstLine } from "../../user-module.ts";
-import {
-  brokenRule,
-  type CompactionChoice,
-  type CompactionPolicy,
-  type PolicyTree,
-} from "../policy.ts";
+import type { CompactionChoice, CompactionPolicy, PolicyTree } from "../policy.ts";
+import { findBrokenRule } from "../policy-rules.ts";
 import type { Table } from "../table/table.ts";
 import { findTableIndex, LEVELS_MAX, TreeVersion } from "../version.ts";
 import type { KeyRange, PartRange } from "./job.ts";
@@ -306,7 +302,7 @@ function runPolicy(
   if (choice instanceof Promise) choice.catch(() => {});
   // Validate against the version's own levels, because the policy may have modified `tree`.
   const levels = version.levels.map((tables) => tables.map(({ metadata }) => metadata));
-  const violation = brokenRule(levels, choice);
+  const violation = findBrokenRule(levels, choice);
   return violation === undefined
     ? { choice }
     : { error: createPolicyError(policy, `violates rule ${violation}`) };

@@ -17,12 +17,8 @@ import {
   type PlanSettings,
   planCompaction,
 } from "../compaction/compaction-plan.ts";
-import {
-  brokenRule,
-  type CompactionChoice,
-  type CompactionPolicy,
-  type PolicyTree,
-} from "../policy.ts";
+import type { CompactionChoice, CompactionPolicy, PolicyTree } from "../policy.ts";
+import { findBrokenRule } from "../policy-rules.ts";
 import { completeLsmSettings, type LsmSettings } from "../settings.ts";
 import { KeyTree } from "./key-tree.ts";
 import { WRITE_PATTERNS, type WritePattern } from "./loads.ts";
@@ -165,7 +161,7 @@ class TreeGrower {
       plan = planCompaction(version, this.#settings);
     } catch (error) {
       const levels = version.levels.map((tables) => tables.map(({ metadata }) => metadata));
-      const broken = this.#choice && brokenRule(levels, this.#choice);
+      const broken = this.#choice && findBrokenRule(levels, this.#choice);
       if (broken === undefined)
         throw new PolicyRuleViolation("plan", describeError(unwrapCause(error)));
       throw new PolicyRuleViolation(

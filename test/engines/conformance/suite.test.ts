@@ -6,9 +6,9 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { RULES } from "../../../engines/conformance/case.ts";
 import {
   conformanceCases,
-  RULES,
   runConformance,
   runConformanceCase,
 } from "../../../engines/conformance/suite.ts";

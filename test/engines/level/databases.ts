@@ -2,11 +2,8 @@
 
 import path from "node:path";
 import { expect } from "vitest";
-import {
-  LevelError,
-  RingbenchLevel,
-  type RingbenchLevelOptions,
-} from "../../../engines/level/level.ts";
+import { RingbenchLevel, type RingbenchLevelOptions } from "../../../engines/level/level.ts";
+import { LevelError } from "../../../engines/level/level-error.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 
 /** The names of the built-in engines. */

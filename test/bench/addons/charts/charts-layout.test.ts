@@ -105,7 +105,7 @@ test("only logarithmic axes say that they are, also under a title of the user", 
   expect(listTexts("set-1-throughput").join()).not.toContain("log scale");
 });
 
-test("each file has a telling name, and a copy under its name of earlier releases", async () => {
+test("each file has a telling name, and a copy under a short one", async () => {
   const { out, read } = await draw(TUNED, "--figure", "Write amplification", "--json");
   const { files, namedFiles } = JSON.parse(out) as Record<string, string[]>;
   const [before, named] = [files!, namedFiles!].map((all) => all.map((f) => path.basename(f)));

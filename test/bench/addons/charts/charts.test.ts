@@ -73,7 +73,6 @@ async function writeCharts(rows: readonly Row[], ...args: string[]) {
 
 test.each([
   ["settledOpsPerSec", "sweep-1-settledopspersec.csv", "hashlog,64,7,"],
-  ["Operations per second, compacted", "sweep-1-operations-per-second-compacted.csv", ",64,7,"],
   ["memory", "sweep-1-memory.csv", "hashlog,64,209715000,"],
   ["stats.own", "sweep-1-stats-own.csv", "hashlog,64,5,"],
 ])("--figure %s selects its metric", async (name, file, line) => {
