@@ -49,8 +49,8 @@ const SETTINGS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The longest key of any cluster. It leaves space for the two names of a hint, because nodes of
- * earlier releases do not shorten keys (short-key.ts), and may be members during an upgrade.
+ * The longest key of any cluster. It leaves space for the two names of a hint. Nodes of different
+ * releases must agree on it.
  */
 export const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
 /** A value must fit into every engine together with its version metadata and record header. */

@@ -194,8 +194,7 @@ const requestHeader = {
 const repairMessage = oneOfKinds("an anti-entropy message", {
   /**
    * Requests the sums of these hash tree nodes. An empty list of nodes also signals that the sender
-   * is `founding` a new cluster. Earlier releases handle an empty list like any other, and never
-   * send one.
+   * is `founding` a new cluster.
    */
   sums: [1, { ...requestHeader, level, nodes: ascendingIntegers(NODES_MAX) }],
   /** Requests the hashes in these spans of offsets. */

@@ -110,7 +110,7 @@ export function sumKnown(values: readonly (number | undefined)[]): number | unde
   return known.length === 0 ? undefined : known.reduce((sum, value) => sum + value);
 }
 
-/** Returns what a node has counted for a member. Nodes of earlier releases count nothing. */
+/** Returns what a node has counted for a member. */
 export function findMemberActivity(
   { activity }: StatusResponse,
   member: string,

@@ -86,7 +86,6 @@ interface MemberProto extends JoiningNodeProto {
 
 export interface StatusResponse extends NodeProblems {
   readonly snapshots: readonly string[];
-  /** It is empty if the node is of an earlier release. */
   readonly snapshotParts: readonly SnapshotPart[];
   readonly cluster: string;
   readonly node: string;
@@ -106,9 +105,9 @@ export interface StatusResponse extends NodeProblems {
   /** The nodes of the ring to which this node has no connection. */
   readonly unreached: readonly string[];
   readonly compactionFailures: readonly string[];
-  /** It is null if the node is of an earlier release. */
+  /** It is null if the node is not serving. */
   readonly activity: NodeActivity | null;
-  /** It is null if the node is of an earlier release. */
+  /** It is null if the node does not measure its CPU time. */
   readonly cpu: CpuTimes | null;
 }
 

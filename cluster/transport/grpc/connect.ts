@@ -207,7 +207,7 @@ interface Welcome {
   readonly keyspaces: readonly Keyspace[];
   /** Whether the client may only read. */
   readonly isReadOnly: boolean;
-  /** The node's setting of this name. Nodes of earlier releases do not send it. */
+  /** The node's setting of this name. */
   readonly wanMs: number;
 }
 
@@ -218,7 +218,7 @@ export function encodeWelcome({ ownership, ...rest }: Welcome): string {
 /** @throws ClusterError CLUSTER_MESSAGE for text from another program or version */
 function decodeWelcome(text: string): Welcome {
   try {
-    const { ownership, keyspaces, isReadOnly, wanMs = 0 } = JSON.parse(text);
+    const { ownership, keyspaces, isReadOnly, wanMs } = JSON.parse(text);
     if (!Number.isFinite(wanMs) || wanMs < 0) throw new Error(`invalid wanMs ${wanMs}`);
     return {
       ownership: decodeOwnership(ownership),

@@ -125,8 +125,8 @@ function countDueComparisons(status: StatusResponse, failingPolls: number): numb
     throw new ClusterError("CLUSTER_UNAVAILABLE", `${problem}: correct that, and retry`);
   }
   if (activity !== null) return activity.dueComparisons;
-  const problem = `${node} runs an earlier release, which does not report the end of a repair`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${problem}: upgrade it, or omit --wait`);
+  const problem = `${node} does not report the progress of its repair`;
+  throw new ClusterError("CLUSTER_UNAVAILABLE", `${problem}: check its status, or omit --wait`);
 }
 
 /** A failed comparison is repeated later, so only a check shows that nothing is missing. */

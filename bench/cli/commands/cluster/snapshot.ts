@@ -33,7 +33,7 @@ export function createSnapshotCommand(context: CliContext, done: (exit: Exit) =>
     .action(async (name: string, flags: TargetFlags) => {
       const target = new AdminTarget(context, flags);
       const survey = await surveyMembers(target);
-      // A node of an earlier release does not check this.
+      // Each node would refuse too, but only after the round has begun.
       if (survey.status.step !== "stable") throw createRingChangeError();
       checkUnusedName(name, [...survey.replies.values()]);
       try {
