@@ -34,7 +34,7 @@ export function findClientMethod(conditions: readonly string[]): ClientMethod {
 }
 
 /** Whether an earlier release measured the row, and this release would measure it differently. */
-export function hasFormerClients(row: Row): boolean {
+function hasFormerClients(row: Row): boolean {
   const { target = "engine", cluster, threads, operations, driverOverhead } = row;
   // A run that measured nothing has no `threads` in any release.
   if (target !== "engine" || cluster || threads !== undefined || operations === 0) return false;

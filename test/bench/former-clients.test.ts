@@ -18,11 +18,7 @@ import { parseMetricRequest } from "../../bench/methods/gate/verdict/metric-requ
 import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { createNote } from "../../reports/model/row/row-notes.ts";
-import {
-  getClientMethod,
-  hasFormerClients,
-  listUnlikeFormerRows,
-} from "../../reports/stored/client-method.ts";
+import { getClientMethod, listUnlikeFormerRows } from "../../reports/stored/client-method.ts";
 import { makeResult, makeRow } from "../reports/fixture.ts";
 import { listNoteTexts } from "../reports/list-note-texts.ts";
 import { createSiteResult, TestSite } from "./addons/publish/results.ts";
@@ -33,6 +29,11 @@ const ONE_CLIENT = { concurrency: 1, loop: { kind: "closed", clients: 1 } } as c
 const OPEN = { loop: { ...ROW.loop, kind: "open" } as Row["loop"] };
 const NATIVE = { via: "driver", nativeClients: "goroutines" } as const;
 const OVERHEAD = { operationNs: 1, getNs: 1, putNs: 1, scanNs: 1, recordNs: 1 };
+
+/** Whether a row without `threads` is kept apart from a new row of another engine. */
+function hasFormerClients(row: Row): boolean {
+  return listUnlikeFormerRows([row, { ...ROW, engine: "other", threads: 1 }]).includes(row);
+}
 
 test.each<[string, Partial<Row>, boolean]>([
   ["one client", ONE_CLIENT, false],

@@ -37,7 +37,7 @@ export function formatBaseline(set: RunSet): string {
   const metadata = { title, startedAt, commit, machine, configuration, gate, adapters };
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
-    const figures = Object.fromEntries(group!.map((runs) => [runs.metricName, roundValues(runs)]));
+    const values = Object.fromEntries(group!.map((runs) => [runs.metricName, roundValues(runs)]));
     const late = group!.flatMap((runs) => {
       return runs.floors ? [[runs.metricName, roundValues({ ...runs, values: runs.floors })]] : [];
     });
@@ -56,7 +56,7 @@ export function formatBaseline(set: RunSet): string {
       sliced: group!.find(({ isSliced }) => isSliced !== undefined)?.isSliced,
       ...(shares.length > 0 && { driverShares: Object.fromEntries(shares) }),
     };
-    return { of, conditions, failed, figures, ...more };
+    return { of, conditions, failed, figures: values, ...more };
   });
   const header = {
     kind: BASELINE_KIND,
