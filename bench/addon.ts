@@ -4,12 +4,19 @@
 // add-on has only data and dynamic imports, and its code is loaded when a user asks for it.
 
 import type { StoreLoaders } from "./addon-stores.ts";
+import type { RegressionExplainer } from "./cli/commands/gate/ab.ts";
 import type { RunSource } from "./cli/commands/gate/run-source.ts";
 import type { GatePlanner } from "./cli/commands/new/gate.ts";
 import type { ReportReader } from "./cli/commands/report/reader.ts";
+import type { RunCommandAdapter } from "./cli/commands/run/command.ts";
 import type { CommandTable } from "./cli/program.ts";
+import type { ClaimsEvaluator, PlanDivider } from "./methods/experiment/hooks.ts";
+import type { ExplainOptions } from "./plan/planned-run.ts";
+import type { ExtraTrials } from "./run/lifecycle.ts";
+import type { ResultReader } from "./run/result-reader.ts";
 import type { ModelReader } from "./system/input/trace-source.ts";
 import type { Target } from "./target.ts";
+import type { InstrumentProvider } from "./targets/instrument.ts";
 
 export interface Addon {
   readonly commands?: CommandTable;
@@ -24,4 +31,15 @@ export interface Addon {
   readonly imports?: Readonly<Record<string, URL>>;
   /** What the commands need of stores that are not ours. */
   readonly stores?: Partial<StoreLoaders>;
+  /** Evaluates the `claims` of experiment files. */
+  readonly claims?: () => Promise<ClaimsEvaluator>;
+  readonly resultReader?: () => Promise<ResultReader>;
+  readonly planDivider?: () => Promise<PlanDivider>;
+  /** Implements `run --shard` and `run --merge`. */
+  readonly shardFlags?: () => Promise<RunCommandAdapter>;
+  /** Implements `--explain`, with trials that follow the result. */
+  readonly extraTrials?: () => Promise<{ createExtraTrials(options: ExplainOptions): ExtraTrials }>;
+  /** Observes the trials whose runs have `explain`. */
+  readonly instrument?: () => Promise<InstrumentProvider>;
+  readonly regressionExplainer?: () => Promise<RegressionExplainer>;
 }

@@ -9,6 +9,7 @@ import { systemClock } from "../../engines/storage/machine.ts";
 import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import { findPlatformProblem } from "../../engines/storage/platform.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
+import { requireHook } from "../addon-hooks.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { Method } from "../run/benchmark.ts";
@@ -77,7 +78,12 @@ export class LibraryCall {
       checkCodeUnchanged(benchmark.engines);
       return benchmark;
     };
-    const outcome = await this.#enqueue((context) => runBenchmark(checked, context));
+    const outcome = await this.#enqueue(async (context) => {
+      const hook = this.#options.explain
+        ? await requireHook("extraTrials", "--explain")
+        : undefined;
+      return runBenchmark(checked, context, hook?.createExtraTrials({ hasInlining: true }));
+    });
     const { result, failures, isInterrupted } = outcome;
     if (failures.length > 0) throw translateError(failures[0], this.#names, result);
     const reason = isInterrupted ? undefined : describeFailure(outcome);
@@ -124,14 +130,13 @@ export class LibraryCall {
   }
 
   #createContext(signal: AbortSignal): BenchContext {
-    const { onEvent, out, explain } = this.#options;
+    const { onEvent, out } = this.#options;
     const failure = this.#listenerFailure;
     return {
       clock: systemClock,
       timer: systemTimer,
       signal,
       out,
-      ...(explain && { explain: { hasInlining: true } }),
       // The result contains its own spec, so this command reproduces it.
       argv: ["run", "result.json"],
       allowMemoryLimits: async () => checkCanLimitMemory(),

@@ -7,7 +7,7 @@ import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { nameResultFiles } from "../../reports/files/write.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { parseAnyResult } from "../../reports/stored/read.ts";
-import { updateClaims } from "../addons/claims/reevaluate.ts";
+import { findHook } from "../addon-hooks.ts";
 import { formatTimestampName } from "../measure/result.ts";
 import { saveReport } from "../run/save-report.ts";
 import { checkFolder } from "../system/folders.ts";
@@ -18,7 +18,8 @@ import { listDerivedEntries } from "../system/output/report-entries.ts";
 import { shareResult } from "../system/redaction.ts";
 import { UsageError } from "../system/usage.ts";
 
-export function writeNewReport(all: readonly Result[], given?: string): Promise<string> {
+export async function writeNewReport(all: readonly Result[], given?: string): Promise<string> {
+  const reader = await findHook("resultReader");
   const results = all.map(shareResult);
   const dir = given ?? findFreeFolder();
   checkFolder("the folder", dir);
@@ -42,7 +43,7 @@ export function writeNewReport(all: readonly Result[], given?: string): Promise<
       `${file} contains a different result; choose another folder, or remove the file`,
     );
   }
-  return saveReport(dir, results, results.map(updateClaims), kept);
+  return saveReport(dir, results, reader && results.map(reader.updateClaims), kept);
 }
 
 function findFreeFolder(): string {

@@ -21,7 +21,6 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../../workloads/workload.ts";
-import { createRecorder } from "../addons/explain/observed-recorder.ts";
 import type { KeySample } from "./checks/key-sample.ts";
 import type { TakeTurn } from "./checks/thread-turns.ts";
 import { GroupTarget } from "./group-target.ts";
@@ -46,7 +45,7 @@ import { NativeLoop } from "./native/native-loop.ts";
 import type { ScanSource } from "./native/scan-source.ts";
 import type { Progress } from "./progress.ts";
 import { diffNodeCounters, type NodeCounters } from "./record/node-counters.ts";
-import type { Recorder, Recording } from "./record/recorder.ts";
+import { Recorder, type Recording } from "./record/recorder.ts";
 import type { OperationStatus } from "./record/series.ts";
 import type { Watch, WatchedFields } from "./record/watch.ts";
 import type { WarmupCounts } from "./steadiness/warmup.ts";
@@ -305,7 +304,9 @@ class Phase {
     this.#prepareNativeLoop(options.warmupOperations);
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
-    this.#recorder = createRecorder(options.watch?.profiler, {
+    const createRecorder =
+      options.watch?.profiler?.createRecorder ?? ((given) => new Recorder(given));
+    this.#recorder = createRecorder({
       latency: options.latency,
       openLoop: options.offer.kind === "open",
       startNs: this.#startNs,

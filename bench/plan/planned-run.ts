@@ -230,9 +230,14 @@ export interface PlannedRun extends PlannedLoad {
   /** Whether to check for stale reads and lost writes, which takes time. Default: true. */
   readonly isJudged?: boolean;
   /** Present if the run is profiled, in which case its row is not a measurement. */
-  readonly explain?: { readonly hasInlining: boolean };
+  readonly explain?: ExplainOptions;
   /** Notes to add to the run's row. */
   readonly notes?: readonly RowNote[];
+}
+
+export interface ExplainOptions {
+  /** Whether V8 may inline functions in the profiled runs, as it does in the measured ones. */
+  readonly hasInlining: boolean;
 }
 
 /** Numbers of records that runs have added to a store and removed from it. */

@@ -60,6 +60,8 @@ export interface Benchmark<Details> {
   readonly plan: { readonly runs: readonly PlannedRun[]; readonly leftOut: readonly string[] };
   /** Present if an interrupted benchmark can be resumed in the same output directory. */
   readonly journal?: JournalPlan;
+  /** Whether the journal is the only file that is written. Default: false. */
+  readonly omitsReport?: boolean;
   /** Describes the remaining work, which is the work not yet recorded in the journal. */
   describe(scheduler: Scheduler): Promise<PlanDescription>;
   /**

@@ -10,11 +10,6 @@ import type { Emit } from "./events.ts";
 import type { ExecuteTrial, LoadSource } from "./execute-trial.ts";
 import type { Interleaver } from "./interleaver.ts";
 
-export interface ExplainOptions {
-  /** Whether V8 may inline functions in the profiled runs, as it does in the measured ones. */
-  readonly hasInlining: boolean;
-}
-
 /** A trial that has started, with the rows that it has yielded so far. */
 export interface MeasuredTrial {
   readonly trial: PlannedTrial;
@@ -30,13 +25,11 @@ export interface HostContext extends WarningSink {
   readonly executeTrial?: ExecuteTrial | undefined;
   /** Present only in a version that `gate ab` has started. */
   readonly interleaver?: Interleaver | undefined;
-  /** Set if some trials are to be repeated under a profiler. */
+  /** Set if extra trials follow the measurement, which may repeat some of its trials. */
   readonly onTrial?: ((measured: MeasuredTrial) => void) | undefined;
 }
 
 export interface BenchContext extends Omit<HostContext, "warn" | "onTrial"> {
-  /** Present if the measurement is followed by profiled runs. */
-  readonly explain?: ExplainOptions | undefined;
   /** Ends the benchmark early, with a partial result. */
   readonly signal: AbortSignal;
   readonly emit: Emit;

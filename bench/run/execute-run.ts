@@ -7,7 +7,7 @@
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { prepareProfiling } from "../addons/explain/profiled-run.ts";
+import { requireHook } from "../addon-hooks.ts";
 import { GeneratorThreads } from "../agents/generators.ts";
 import { processTreeCounters } from "../measure/costs/costs.ts";
 import { SILENT_PROGRESS } from "../measure/progress.ts";
@@ -51,8 +51,10 @@ export async function* executeRealTimeTrial(
   observer: RunObserver,
   environment: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
-  const { signal } = observer;
-  await prepareProfiling(trial.runs);
+  const { signal, onFindings } = observer;
+  const [first] = trial.runs;
+  const hook = first?.explain && (await requireHook("instrument", "--explain"));
+  using instrument = hook?.createInstrument(first!, { ...environment, onFindings });
   await loadWorkloadFiles(trial.runs.map(({ workload }) => workload.name));
   // A rehearsal of a workload file would change the state of its module before the measurement.
   const rehearsalTrial = { runs: rehearsal.filter((run) => !hasWorkloadFile(run)) };
@@ -66,7 +68,11 @@ export async function* executeRealTimeTrial(
       { ...environment, threads },
     ));
     const execute = (runs = trial.runs) => {
-      return executeRuns({ ...trial, runs }, observer, { ...environment, threads });
+      return executeRuns(
+        { ...trial, runs },
+        { ...observer, instrument },
+        { ...environment, threads },
+      );
     };
     if (trial.loadsEachRun !== true) yield* execute();
     else for (const run of trial.runs) yield await awaitSingleRow(execute([run]));
@@ -80,7 +86,7 @@ async function* executeRuns(
   observer: RunObserver,
   { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
-  const { signal, progress, onOutput } = observer;
+  const { signal, progress, onOutput, instrument } = observer;
   const watch = new Watch(clock, runs.some(isEmbedded) ? processTreeCounters : undefined);
   watch.onState = observer.onState;
   const watched = { ...observer, watch };
@@ -98,6 +104,7 @@ async function* executeRuns(
         timer,
         dataDir,
         watch,
+        instrument,
         signal,
         warn,
         onOutput,

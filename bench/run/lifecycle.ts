@@ -7,7 +7,7 @@
 //  4. The rows are assembled into a result, which records the spec. If the benchmark reproduces an
 //     earlier result (`repeats` is the ID of that result), the two are compared. Then
 //     the result is redacted.
-//  5. With `explain`, one trial of each configuration runs again under a profiler.
+//  5. An add-on may run extra trials, such as those of `--explain`.
 //  6. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";
@@ -20,7 +20,7 @@ import {
   type Redact,
   redactResult,
 } from "../../reports/redaction/redactor.ts";
-import { explainTrials } from "../addons/explain/explain-trials.ts";
+import { findHook } from "../addon-hooks.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
 import { describeVersions, provideEngines } from "../drivers/provide.ts";
 import { makeResult, type ResultInputs } from "../measure/result.ts";
@@ -46,7 +46,7 @@ import type {
   Session,
 } from "./benchmark.ts";
 import { checkClientsFit } from "./client-memory.ts";
-import type { BenchContext, MeasuredTrial } from "./context.ts";
+import type { BenchContext } from "./context.ts";
 import { checkRealRun } from "./dry-run.ts";
 import { createRunExecutor } from "./executor.ts";
 import type { JournalSession } from "./journal/journal-entry.ts";
@@ -77,20 +77,28 @@ export interface Outcome<Details> {
   readonly canResume: boolean;
 }
 
+/** The part of an outcome that extra trials can add to. */
+export type Findings = Pick<Outcome<unknown>, "result" | "unredacted" | "redact" | "failures">;
+
+/** Trials that follow the measurement, and never change its rows. */
+export interface ExtraTrials extends Pick<Session, "onTrial"> {
+  /** Is called unless the benchmark has failed or was interrupted. */
+  run(findings: Findings, session: Session, dataParent: string): Promise<Findings>;
+}
+
 /** Rejects if the spec is invalid, or if an error occurs before anything is measured. */
 export async function runBenchmark<Details>(
   method: Method<Details>,
   context: BenchContext,
+  extra?: ExtraTrials,
 ): Promise<Outcome<Details>> {
   await removeEarlierVerdicts(context.out);
   const resources = new AsyncDisposableStack();
-  const trials: MeasuredTrial[] = [];
-  const onTrial = context.explain && ((trial: MeasuredTrial) => void trials.push(trial));
   const failure = new AbortController();
-  const session = { ...createSession(context, resources, false, failure), onTrial };
+  const session = { ...createSession(context, resources, false, failure), onTrial: extra?.onTrial };
   let outcome: Outcome<Details>;
   try {
-    outcome = await measure(await prepare(method, session), session, context, trials);
+    outcome = await measure(await prepare(method, session), session, context, extra);
     if (failure.signal.aborted) {
       const failures = new Set([failure.signal.reason, ...outcome.failures]);
       outcome = { ...outcome, failures: [...failures] };
@@ -217,9 +225,9 @@ async function measure<Details>(
   benchmark: Benchmark<Details>,
   session: Session,
   context: BenchContext,
-  trials: readonly MeasuredTrial[],
+  extra: ExtraTrials | undefined,
 ): Promise<Outcome<Details>> {
-  const { out, explain, earlier, signal, emit, onState } = context;
+  const { out, earlier, signal, emit, onState } = context;
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
   const repeats = earlier && getResultAddress(earlier);
@@ -254,50 +262,23 @@ async function measure<Details>(
   const withheld = describeWithheldCode(assembled, measured);
   if (withheld !== undefined) session.warn(withheld);
   const { details, failure } = measurement;
-  const failures: unknown[] = failure === undefined ? [] : [failure];
-  const isExplained = explain !== undefined && failures.length === 0 && !session.signal.aborted;
-  const { explanations, files } = isExplained
-    ? await explainTrials(measured, trials, session, {
-        ...explain,
-        dataParent: benchmark.dataParent,
-      })
-    : {};
-  // A gate needs the full paths to match the functions of two versions, and redacts them itself.
-  const shared = readGateOrder() ? explanations : redact(explanations);
-  const result = { ...measured, ...(shared && { explanations: shared }) };
-  const unredacted = { ...assembled, ...(explanations && { explanations }) };
+  let findings: Findings = { result: measured, unredacted: assembled, redact, failures: [] };
+  if (failure !== undefined) findings = { ...findings, failures: [failure] };
+  else if (extra !== undefined && !session.signal.aborted)
+    findings = await extra.run(findings, session, benchmark.dataParent);
+  const { result, failures } = findings;
   const isInterrupted = signal.aborted;
   const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;
-  const outcome = { result, unredacted, redact, details, isInterrupted, failures, canResume };
+  const outcome = { ...findings, details, isInterrupted, canResume };
   // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
     result.rows.length === 0 && (result.partial || isInterrupted || failures.length > 0);
-  // A report of one shard would invite verdicts from a fraction of the runs.
-  const isShard = benchmark.journal?.shard !== undefined;
-  if (out === undefined || isEmpty || isShard) return outcome;
-  return saveOutcome(outcome, out, files, resume);
-}
-
-/** @param profiles the texts of the files of `--explain`, by their paths relative to `out` */
-async function saveOutcome<Details>(
-  outcome: Outcome<Details>,
-  out: string,
-  profiles: ReadonlyMap<string, string> | undefined,
-  resume: Resume | undefined,
-): Promise<Outcome<Details>> {
-  const { result, redact } = outcome;
-  const failures = [...outcome.failures];
+  if (out === undefined || isEmpty || benchmark.omitsReport) return outcome;
   try {
-    const { saveProfiles, saveReport } = await import("./save-report.ts");
-    // The report links only profiles that exist, but a failure to write them must not cost it.
-    try {
-      if (profiles !== undefined) saveProfiles(out, profiles, redact);
-    } catch (error) {
-      failures.push(error);
-    }
+    const { saveReport } = await import("./save-report.ts");
     const reportFile = await saveReport(out, result);
     if (!result.partial) resume?.finish();
-    return { ...outcome, failures, reportFile };
+    return { ...outcome, reportFile };
   } catch (error) {
     return { ...outcome, failures: [...failures, error] };
   }
@@ -379,7 +360,10 @@ async function assembleResult(
 ): Promise<Result> {
   const { environment } = provenance;
   const warnings = new Set([...environment.warnings, ...(measurement.warnings ?? [])]);
-  const repeated = await compareWithEarlier(session, measurement, provenance);
+  const { earlier, warn } = session;
+  const reader = earlier && (await findHook("resultReader"));
+  const repeated =
+    earlier && reader?.compareRerun(earlier, { ...measurement, ...provenance }, warn);
   const claims = [...(measurement.claims ?? []), ...(repeated?.claims ?? [])];
   return makeResult({
     ...measurement,
@@ -392,30 +376,4 @@ async function assembleResult(
     claims: claims.length > 0 ? claims : undefined,
     agreement: repeated?.agreement,
   });
-}
-
-/** Returns undefined unless the benchmark repeats an earlier result. */
-async function compareWithEarlier(
-  { earlier, warn }: Session,
-  { rows }: Measurement<unknown>,
-  { traces = [] }: Pick<ResultInputs, "traces">,
-) {
-  if (earlier === undefined) return undefined;
-  const remapped = traces.find(({ path, mapping }) => {
-    return mapping !== earlier.traces?.find((each) => each.path === path)?.mapping;
-  });
-  if (remapped !== undefined) {
-    const reason = `its release replayed other Redis commands of ${remapped.path}`;
-    warn(`nothing can be compared with the earlier result: ${reason}`);
-    return undefined;
-  }
-  const { evaluateReproduction } = await import("../addons/claims/reevaluate.ts");
-  const compared = evaluateReproduction(earlier, rows);
-  if (compared.claims.length === 0) {
-    const reason =
-      "comparing speeds requires repeated runs, and comparing amplification requires that no " +
-      "compactions are pending";
-    warn(`nothing can be compared with the earlier result: ${reason}`);
-  }
-  return compared;
 }

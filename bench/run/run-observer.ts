@@ -2,7 +2,6 @@
 
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { RowCheck } from "../../reports/model/row/checks.ts";
-import type { RunFindings } from "../addons/explain/run-explainer.ts";
 import type { SavedKey } from "../measure/checks/key-sample.ts";
 import type { Pacer } from "../measure/pacer.ts";
 import type { RunOptions } from "../measure/phase.ts";
@@ -11,6 +10,7 @@ import type { LiveState, Watch } from "../measure/record/watch.ts";
 import type { Settle } from "../measure/result.ts";
 import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
+import type { Instrument } from "../targets/instrument.ts";
 import type { TimeShare } from "./rounds/turns.ts";
 
 /** Observes a run and can interrupt it. */
@@ -36,8 +36,10 @@ export interface RunObserver {
   readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;
-  /** Receives what a profiled run has found, before its row is yielded. */
-  readonly onFindings?: (findings: RunFindings) => void;
+  /** Present in the process of a trial whose runs ask for it. */
+  readonly instrument?: Instrument | undefined;
+  /** Receives what the instrument has found in a run, before its row is yielded. */
+  readonly onFindings?: (findings: unknown) => void;
   /** Receives the number of runs that have ended, while their rows wait for a crash check. */
   readonly onRowsHeld?: (count: number) => void;
   /** Called when the steps of a workload file begin, and with undefined when they have ended. */

@@ -1,13 +1,10 @@
 // Writes the report of a benchmark. The page-rendering modules are slow to load, so commands that
 // often finish without a report import this file only when they need it.
 
-import { mkdirSync } from "node:fs";
-import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
 import { writeReport } from "../../reports/index.ts";
 import type { Result } from "../../reports/model/result.ts";
-import type { Redact } from "../../reports/redaction/redactor.ts";
 
 /**
  * Writes the report and returns the path of its page. Throws ENGINE_IO or ENGINE_NO_SPACE.
@@ -30,27 +27,5 @@ export async function saveReport(
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
     throw ioError(error, `cannot write the report to --out ${out}`);
-  }
-}
-
-/**
- * Writes the `.cpuprofile` files of `--explain`. Throws ENGINE_IO or ENGINE_NO_SPACE.
- *
- * @param files the texts by their path relative to `out`
- */
-export function saveProfiles(
-  out: string,
-  files: ReadonlyMap<string, string>,
-  redact: Redact,
-): void {
-  try {
-    for (const [name, text] of files) {
-      const file = path.join(out, name);
-      mkdirSync(path.dirname(file), { recursive: true });
-      saveDerivedFile(file, redact(text));
-    }
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-    throw ioError(error, `cannot write the profiles to --out ${out}`);
   }
 }

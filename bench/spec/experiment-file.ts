@@ -1,7 +1,7 @@
 // Reads an experiment file. Errors are reported with line and column before anything runs.
 
 import { z } from "zod";
-import type { GivenClaim } from "../addons/claims/evaluate-claims.ts";
+import type { EvaluatedClaim } from "../../reports/model/claims.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import type { TargetKind } from "../targets.ts";
@@ -41,7 +41,7 @@ export interface Experiment {
 
 /** A claim and its position in the file. */
 export interface LocatedClaim {
-  readonly given: GivenClaim;
+  readonly given: Pick<EvaluatedClaim, "claim" | "published" | "source" | "holds">;
   readonly position: Position;
 }
 

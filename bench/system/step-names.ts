@@ -6,7 +6,6 @@ import {
   splitStepMetricName,
 } from "../../reports/analysis/metrics/metrics.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
-import type { Cell } from "../addons/claims/cells.ts";
 
 /** Returns undefined unless the word begins with `steps.` and is not the name of a metric. */
 export function explainStepSyntax(word: string): string | undefined {
@@ -29,20 +28,4 @@ export function explainStepMetric(word: string, steps: readonly string[]): strin
   if (steps.includes(step)) return undefined;
   if (steps.length > 0) return describeUnknownName("step", step, steps);
   return `${word} is a metric of a workload file, and no run has one`;
-}
-
-/**
- * Returns undefined if the workload of the cell has the step.
- *
- * @param steps the steps of the cell's workload; empty for a built-in workload
- */
-export function explainMissingStep(
-  { settings }: Cell,
-  step: string,
-  steps: readonly string[],
-): string | undefined {
-  if (steps.includes(step)) return undefined;
-  const workload = settings.get("workload");
-  if (steps.length > 0) return `${workload}: ${describeUnknownName("step", step, steps)}`;
-  return `${workload} has no steps; name a workload file before the metric, as in workload=FILE`;
 }

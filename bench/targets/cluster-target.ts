@@ -1,8 +1,6 @@
 // An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
 // engine do not load the cluster's modules.
 
-import { observeLocalNodes } from "../addons/explain/node-observer.ts";
-import { QuorumRecorder } from "../addons/explain/quorum-recorder.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
@@ -64,9 +62,9 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
   // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
   // other processes.
   const { createClusterModule } = await import("../stores/cluster/in-process-cluster.ts");
-  const recorder = run.explain && new QuorumRecorder({ clock, timer, isThreadShared: true });
+  const traceRequest = options.instrument?.traceLocalNodes();
   const engine = await loadMeasuredEngine(run.engine, run.engineSettings);
-  const module = createClusterModule(engine, cluster, timer, oracle, recorder?.traceRequest);
+  const module = createClusterModule(engine, cluster, timer, oracle, traceRequest);
   const dir = options.kept?.dir ?? dataDir.emptyDir("run");
   const opened = createSessionTarget(module, { ...options, dir });
   let client: StoreClient | undefined;
@@ -87,12 +85,5 @@ export async function createInProcessTarget(options: RunTargetOptions): Promise<
       const notes = [formatClusterNote(engine.name, next.cluster!)];
       return { ...describeQuorum(next, engine.name), notes };
     },
-    ...(recorder && {
-      observeNodes: async () => observeLocalNodes(recorder),
-      close: () => {
-        recorder.stop();
-        return opened.close();
-      },
-    }),
   };
 }

@@ -6,7 +6,6 @@ import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
 import { createNote, type Note } from "../../reports/model/row/row-notes.ts";
 import { createSpaceName } from "../addons/databases/served-store.ts";
-import { NodeProcessObserver } from "../addons/explain/node-process-observer.ts";
 import { NodeMeters } from "../costs/node-meters.ts";
 import { createProcessCounters } from "../measure/costs/process-costs.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
@@ -51,7 +50,7 @@ import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 const KEYSPACE = "data";
 const REMOVAL_REPORT_NS = 5e9;
 
-async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
+async function startNodes({ run, clock, timer, dataDir, instrument }: RunTargetOptions) {
   const cluster = run.cluster!;
   const { nodes, wanMs, slow, slowAll, hints = true, antiEntropy = true } = cluster;
   const layout = {
@@ -73,7 +72,7 @@ async function startNodes({ run, clock, timer, dataDir }: RunTargetOptions) {
     timer,
     links: hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined,
     groups: new MemoryGroups(run.memoryBytes),
-    profiling: run.explain && { ...run.explain, observer: new NodeProcessObserver(timer) },
+    hooks: instrument?.observeNodeProcesses(),
     meters: (slow ?? slowAll) === undefined ? undefined : new NodeMeters(),
   };
   return { ...deps, started: await TemporaryCluster.start(dir, layout, deps) };
@@ -83,7 +82,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
   const { run, watch } = options;
   const cluster = run.cluster!;
   const { binding } = await loadEngine(run.engine);
-  const { started, profiling, meters } = await startNodes(options);
+  const { started, meters } = await startNodes(options);
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
   if (run.faults.length === 0)
@@ -131,7 +130,6 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
         await meters?.reset((id) => getNodeSlowness(cluster, id));
         return target.open(durability);
       },
-      ...(profiling && { observeNodes: () => profiling.observer.start() }),
       injectFaults: (planned) => faults.begin(planned),
       getRecovery: () => faults.recorder.recovery,
       exited,

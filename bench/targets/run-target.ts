@@ -11,7 +11,6 @@ import type { Store } from "../../reports/model/row/store.ts";
 import { formatVersionedEngine } from "../../reports/stored/rows.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
 import { findMix } from "../../workloads/patterns/mix.ts";
-import type { NodeObserver } from "../addons/explain/node-observer.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
 import type { LoadDestination } from "../agents/protocol.ts";
@@ -39,6 +38,7 @@ import type { Credentials } from "../stores/cluster/cluster-clients.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
+import type { Instrument } from "./instrument.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
 
 /** Options for creating a target that runs in real time. */
@@ -51,6 +51,7 @@ export interface RunTargetOptions {
   readonly dataDir: DataDir;
   /** Collects the store's events and statistics during the run. */
   readonly watch: Watch;
+  readonly instrument?: Instrument | undefined;
   /** Ends the warm-up of nodes early. */
   readonly signal?: AbortSignal;
   /** Prints a one-line warning for the user. */
@@ -168,11 +169,6 @@ export interface RunTarget {
    * reason is the error with which the run must fail.
    */
   readonly exited?: AbortSignal | undefined;
-  /**
-   * Starts to observe the nodes for `--explain`, after the store is loaded. Absent unless the run
-   * is profiled and ringbench has started the nodes itself, in real time.
-   */
-  observeNodes?(): Promise<NodeObserver>;
   /** The namespace that `close` removes from a cluster or database that ringbench did not start. */
   readonly temporarySpace?: string | undefined;
   /** Durability of a running cluster, which overrides that of the run. */

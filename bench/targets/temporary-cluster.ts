@@ -9,7 +9,6 @@ import type { ActivityReport } from "../../cluster/activity.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { sum } from "../../engines/sum.ts";
-import type { NodeProcessObserver } from "../addons/explain/node-process-observer.ts";
 import type { NodeMeters } from "../costs/node-meters.ts";
 import { type PortBlock, reservePortBlock } from "../faults/port-block.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
@@ -17,7 +16,7 @@ import type { NodeCounters } from "../measure/record/node-counters.ts";
 import { sleep, type Timer } from "../measure/time/timer.ts";
 import { ActivityReader } from "../stores/cluster/activity-channel.ts";
 import { readWanMs, waitForClusterReady } from "../stores/cluster/cluster-ready.ts";
-import { toMeteredCommand, toProfiledCommand } from "../stores/cluster/node-command.ts";
+import { toMeteredCommand } from "../stores/cluster/node-command.ts";
 import type { NodeLinks } from "../stores/cluster/node-links.ts";
 import { WITHOUT_SWITCH_VARIABLES } from "../stores/cluster/node-switches.ts";
 import {
@@ -32,6 +31,7 @@ import {
 } from "../stores/cluster/process-cluster.ts";
 import { ExitWatch } from "../system/process/exit-watch.ts";
 import type { MemoryGroups } from "../system/process/memory-group.ts";
+import type { NodeProcessHooks } from "./instrument.ts";
 
 /** Local databases use lower ports, and take their old ones again after a restart. */
 const FIRST_PORT = 10_001;
@@ -46,10 +46,8 @@ interface NodeDeps {
    */
   readonly links?: NodeLinks | undefined;
   readonly groups: MemoryGroups;
-  /** Undefined unless the run is profiled. */
-  readonly profiling?:
-    | { readonly observer: NodeProcessObserver; readonly hasInlining: boolean }
-    | undefined;
+  /** Undefined unless the trial has an instrument. Its nodes must be able to serve a meter too. */
+  readonly hooks?: NodeProcessHooks | undefined;
   /** Undefined unless the nodes are slowed down or calibrated. */
   readonly meters: NodeMeters | undefined;
 }
@@ -73,7 +71,7 @@ export class TemporaryCluster {
   readonly #timer: Timer;
   readonly #links: NodeLinks | undefined;
   readonly #groups: MemoryGroups;
-  readonly #observer: NodeProcessObserver | undefined;
+  readonly #hooks: NodeProcessHooks | undefined;
   readonly #processOptions: Parameters<typeof startNodeProcess>[2];
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
@@ -82,13 +80,13 @@ export class TemporaryCluster {
   #isClosing = false;
 
   private constructor(dir: string, ports: PortBlock, deps: NodeDeps) {
-    const { timer, links, groups, profiling, meters } = deps;
+    const { timer, links, groups, hooks, meters } = deps;
     this.#dir = dir;
     this.#ports = ports;
     this.#timer = timer;
     this.#links = links;
     this.#groups = groups;
-    this.#observer = profiling?.observer;
+    this.#hooks = hooks;
     this.#exits = new ExitWatch("node", dir, groups);
     this.exited.addEventListener("abort", () => {
       this.#isClosing = true;
@@ -99,13 +97,12 @@ export class TemporaryCluster {
       groups,
       // Rows state the switches of the experiment, so the environment must not override them.
       getEnv: async (id) => ({ ...WITHOUT_SWITCH_VARIABLES, ...(await links?.getProxyEnv(id)) }),
-      ...((profiling ?? meters) && {
-        mapCommand: (command) =>
-          profiling ? toProfiledCommand(command, profiling.hasInlining) : toMeteredCommand(command),
+      ...((hooks ?? meters) && {
+        mapCommand: (command) => hooks?.mapCommand(command) ?? toMeteredCommand(command),
       }),
       onChild: (child, id) => {
         if (!this.#isClosing) this.#exits.add(id, child);
-        profiling?.observer.addNode(id, child);
+        hooks?.addNode(id, child);
         meters?.addNode(id, child);
         this.#readers.set(id, new ActivityReader(child, timer));
       },
@@ -216,12 +213,12 @@ export class TemporaryCluster {
   /** Suspends the node until `resumeNode` is called. */
   pauseNode(id: string): void {
     this.#signal(id, "SIGSTOP");
-    this.#observer?.setPaused(id, true);
+    this.#hooks?.setPaused(id, true);
   }
 
   resumeNode(id: string): void {
     this.#signal(id, "SIGCONT");
-    this.#observer?.setPaused(id, false);
+    this.#hooks?.setPaused(id, false);
   }
 
   /**

@@ -4,5 +4,7 @@ import type { Addon } from "../../addon.ts";
 import { COMPUTED_TARGET } from "./computed/target.ts";
 
 export const CLAIMS_ADDON: Addon = {
+  claims: () => import("./experiment-claims.ts"),
+  resultReader: () => import("./reevaluate.ts"),
   targets: { computed: COMPUTED_TARGET },
 };

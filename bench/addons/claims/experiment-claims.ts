@@ -2,40 +2,51 @@
 // them against the measured rows afterwards.
 
 import { isVersionedDriver } from "../../../engines/registry.ts";
+import { isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import { estimateRepeatSeconds } from "../../../reports/analysis/practical-time.ts";
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import { listSharedPaths } from "../../../reports/redaction/redactor.ts";
 import { getKeyEngine } from "../../../reports/stored/store-keys.ts";
-import { makeWorkload } from "../../measure/shared-workload.ts";
-import { parseMetricRequest } from "../../methods/gate/verdict/metric-request.ts";
+import { describeUnknownName } from "../../../workloads/nearest.ts";
+import type { ClaimsEvaluator, MissingEngine } from "../../methods/experiment/hooks.ts";
+import { listPlannedSteps } from "../../methods/experiment/steps.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
+import { withFileContext } from "../../spec/experiment-input.ts";
 import { claims } from "../../spec/file.ts";
 import { YamlSource } from "../../spec/yaml-source.ts";
+import { readInput } from "../../system/input/input-file.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
-import { explainMissingStep, explainStepMetric } from "../../system/step-names.ts";
-import { toSharedWorkload } from "../../targets/run-target.ts";
+import { createLocalRedactor, shareResult } from "../../system/redaction.ts";
 import { isAttached, isEmbedded, isSimulated } from "../../targets.ts";
-import { findClaimAcrossSplit } from "../shards/split.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { listCases } from "./checks.ts";
 import { parseClaim } from "./claim.ts";
 import { describeRepeatsNeeded, evaluateClaims, findUndecidable } from "./evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "./reevaluate.ts";
 
-/** An engine that the experiment file names but that is not installed on this machine. */
-interface MissingEngine {
-  readonly engine: string;
-  readonly reason: string;
-}
+export const planClaims: ClaimsEvaluator["planClaims"] = (experiment, plan, warn) => {
+  const { absent } = plan;
+  const runs = nameEngines(plan.runs, plan.engineNames);
+  const advice = checkClaims(experiment, runs, absent);
+  for (const warning of listClaimWarnings(experiment, runs)) warn(warning);
+  return {
+    details: advice === undefined ? [] : [`claims: ${advice}`],
+    evaluate: (rows, options) => {
+      return evaluateExperimentClaims(experiment, runs, rows, { ...options, absent });
+    },
+  };
+};
 
 /**
  * Labels the runs of a user's engine module with the name that their rows will have, by setting the
  * run's alias (`as`), and with the name in the module, which claims may use on any target.
  */
-export function nameEngines(
+function nameEngines(
   runs: readonly ExperimentRun[],
   names: ReadonlyMap<string, string>,
 ): (ExperimentRun & { readonly moduleName?: string })[] {
@@ -85,40 +96,17 @@ export function checkClaims(
 
 /**
  * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
- * because the experiments stored in earlier results must remain runnable. Also warns of each entry
- * of `gate` with a misspelt step, which the gate would reject only after the runs.
+ * because the experiments stored in earlier results must remain runnable.
  */
-export function listClaimWarnings(
-  { claims = [], gate = [] }: Experiment,
-  runs: readonly ExperimentRun[],
-): string[] {
+function listClaimWarnings({ claims = [] }: Experiment, runs: readonly ExperimentRun[]): string[] {
   const cells = groupIntoCells([], runs);
   const hasOneSeed = runs.every(({ target, repeat }) => isSimulated(target) && repeat === 1);
-  const undecidable = claims.flatMap(({ given: { claim } }) => {
+  return claims.flatMap(({ given: { claim } }) => {
     const reason = findClaimError(claim, cells)
       ? undefined
       : findUndecidable(claim, cells, hasOneSeed);
     return reason === undefined ? [] : [`the claim "${claim}" will be undecided: ${reason}`];
   });
-  const steps = [...new Set([...listPlannedSteps(runs).values()].flat())];
-  const rejected = gate.flatMap((text) => {
-    const { tokens = [] } = parseMetricRequest(text) ?? {};
-    const reason = tokens.map((token) => explainStepMetric(token, steps)).find(Boolean);
-    return reason === undefined ? [] : [`the gate will reject "${text}": ${reason}`];
-  });
-  return [...undecidable, ...rejected];
-}
-
-/** Returns the steps of each workload file, by the name that cells have for the workload. */
-function listPlannedSteps(runs: readonly ExperimentRun[]): Map<unknown, readonly string[]> {
-  const byWorkload = Map.groupBy(runs.filter(hasWorkloadFile), (run) => {
-    return groupIntoCells([], [run])[0]!.settings.get("workload");
-  });
-  return new Map(
-    [...byWorkload].map(([name, [run]]) => {
-      return [name, makeWorkload(toSharedWorkload(run!)).stepNames ?? []];
-    }),
-  );
 }
 
 /**
@@ -137,6 +125,36 @@ function checkSteps(
       ({ cell, metric: { step } }) => step && explainMissingStep(cell, step.name, listSteps(cell)),
     )
     .find((message) => message !== undefined);
+}
+
+/**
+ * Returns undefined if the workload of the cell has the step.
+ *
+ * @param steps the steps of the cell's workload; empty for a built-in workload
+ */
+function explainMissingStep(
+  { settings }: Cell,
+  step: string,
+  steps: readonly string[],
+): string | undefined {
+  if (steps.includes(step)) return undefined;
+  const workload = settings.get("workload");
+  if (steps.length > 0) return `${workload}: ${describeUnknownName("step", step, steps)}`;
+  return `${workload} has no steps; name a workload file before the metric, as in workload=FILE`;
+}
+
+/** Returns why a valid claim cannot be made, if it compares runs across the split. */
+function findClaimAcrossSplit(claim: string, cells: readonly Cell[]): string | undefined {
+  const checks = listCases(parseClaim(claim, cells), cells).flatMap((each) => each.checks);
+  const check = checks.find(({ cell, other }) => other && isAcrossSplit(cell, other.cell));
+  if (check === undefined) return undefined;
+  const [left, right] = [check.cell, check.other!.cell].map(({ split }) => {
+    return formatFactors(split!) || "the default";
+  });
+  return (
+    `the claim compares ${left} with ${right}, which \`split\` allows on different machines; ` +
+    "remove the claim, or remove that setting from `split`"
+  );
 }
 
 function checkClusterOnlyMetrics(
@@ -181,6 +199,22 @@ export function evaluateExperimentClaims(
     return verdict === undefined ? entry : { ...entry, before: verdict };
   });
 }
+
+export const evaluateClaimsFile: ClaimsEvaluator["evaluateClaimsFile"] = (file, results) => {
+  const text = readInput(file);
+  return withFileContext(file, () =>
+    results.map((result) => {
+      // A claim may name an engine by its path, of which a redacted result has only a part.
+      const options = {
+        others: listSharedPaths(result),
+        mapSecret: (value: string | number) => value,
+      };
+      const isRedacted = shareResult(result) === result;
+      const named = isRedacted ? createLocalRedactor(text, options)(text) : text;
+      return { ...result, claims: evaluateClaimsAgainstRows(named, result) };
+    }),
+  );
+};
 
 /**
  * Evaluates the claims of an experiment file against existing rows. Throws ExperimentError if the

@@ -14,11 +14,36 @@ import {
   RESULT_SOURCE_PREFIX,
 } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import type { Rerun } from "../../run/result-reader.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { isMaximum } from "./checker.ts";
 import { ClaimError, parseClaim } from "./claim.ts";
 import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";
 import { createAgreementClaims, deriveClaims, findAgreement } from "./repeated.ts";
+
+/** Returns undefined if the rerun has replayed other traffic than its original. */
+export function compareRerun(
+  earlier: Result,
+  { rows, traces = [] }: Rerun,
+  warn: (line: string) => void,
+) {
+  const remapped = traces.find(({ path, mapping }) => {
+    return mapping !== earlier.traces?.find((each) => each.path === path)?.mapping;
+  });
+  if (remapped !== undefined) {
+    const reason = `its release replayed other Redis commands of ${remapped.path}`;
+    warn(`nothing can be compared with the earlier result: ${reason}`);
+    return undefined;
+  }
+  const compared = evaluateReproduction(earlier, rows);
+  if (compared.claims.length === 0) {
+    const reason =
+      "comparing speeds requires repeated runs, and comparing amplification requires that no " +
+      "compactions are pending";
+    warn(`nothing can be compared with the earlier result: ${reason}`);
+  }
+  return compared;
+}
 
 /** Checks whether the rows of a rerun reproduce the findings of the original result. */
 export function evaluateReproduction(

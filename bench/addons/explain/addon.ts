@@ -1,5 +1,9 @@
-// `--explain`: profiles further trials, and says where their time went.
+// `--explain`: profiles extra runs, to show where the time goes and what causes a regression.
 
 import type { Addon } from "../../addon.ts";
 
-export const EXPLAIN_ADDON: Addon = {};
+export const EXPLAIN_ADDON: Addon = {
+  extraTrials: () => import("./explain-trials.ts"),
+  instrument: () => import("./instrument.ts"),
+  regressionExplainer: () => import("./gate/ab-explanation.ts"),
+};

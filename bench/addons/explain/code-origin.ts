@@ -31,8 +31,7 @@ const LAYER_BY_FOLDER: ReadonlyMap<string, Layer> = new Map([
 
 const GRPC_FILE = /\/node_modules\/(?:@grpc|@?protobufjs)\//;
 
-const EXPLAINER_FILE =
-  /\/bench\/(?:addons\/explain\/[\w-]+|measure\/record\/observed-recorder)\.[jt]s$/;
+const EXPLAINER_FILE = /\/bench\/addons\/explain\/[\w-]+\.[jt]s$/;
 /** This file wraps the sync functions of node:fs while a profiled run lasts. */
 const PROBES_FILE = /\/bench\/addons\/explain\/pause-probes\.[jt]s$/;
 

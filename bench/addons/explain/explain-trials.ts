@@ -11,26 +11,27 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { ioError } from "../../../engines/errors.ts";
+import { saveDerivedFile } from "../../../engines/storage/save-file.ts";
 import { formatCountWithNoun } from "../../../reports/format.ts";
 import type { Explanation } from "../../../reports/model/explanation.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import type { Redact } from "../../../reports/redaction/redactor.ts";
 import { parseResult } from "../../../reports/stored/read.ts";
 import { createSettingDescriber } from "../../../reports/stored/store-keys.ts";
 import type { RunProgress } from "../../measure/progress.ts";
-import type { PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
+import type { ExplainOptions, PlannedRun, PlannedTrial } from "../../plan/planned-run.ts";
 import type { Session } from "../../run/benchmark.ts";
-import type { ExplainOptions, MeasuredTrial } from "../../run/context.ts";
+import type { MeasuredTrial } from "../../run/context.ts";
 import { createExecutor } from "../../run/executor.ts";
 import { toFailure } from "../../run/failure.ts";
+import type { ExtraTrials, Findings } from "../../run/lifecycle.ts";
 import { emitPhases } from "../../run/phase-events.ts";
+import { readGateOrder } from "../../system/gate-link.ts";
 import type { TargetKind } from "../../targets.ts";
 import type { RunFindings } from "./run-explainer.ts";
 
-export interface Explained {
-  readonly explanations: Explanation[];
-  /** The `.cpuprofile` documents, by their path relative to the report. */
-  readonly files: ReadonlyMap<string, string>;
-}
+type ProfileOptions = ExplainOptions & { readonly dataParent: string };
 
 /** A configuration to explain, and the run that first measured it. */
 interface Subject {
@@ -52,13 +53,23 @@ const NOT_MEASURED_HERE =
 const FILE_NAME_LENGTH_MAX = 100;
 const SECONDS_MIN = 1;
 
-export async function explainTrials(
-  result: Result,
-  trials: readonly MeasuredTrial[],
+export function createExtraTrials(explain: ExplainOptions): ExtraTrials {
+  const trials: MeasuredTrial[] = [];
+  return {
+    onTrial: (trial) => void trials.push(trial),
+    async run(findings, session, dataParent) {
+      const subjects = listSubjects(findings.result, trials);
+      await profileSubjects(subjects, session, { ...explain, dataParent });
+      return addExplanations(findings, subjects, session.out);
+    },
+  };
+}
+
+async function profileSubjects(
+  subjects: readonly Subject[],
   session: Session,
-  options: ExplainOptions & { readonly dataParent: string },
-): Promise<Explained> {
-  const subjects = listSubjects(result, trials);
+  options: ProfileOptions,
+): Promise<void> {
   const pending = subjects.filter(({ problem }) => problem === undefined);
   if (pending.length > 0) {
     const count = formatCountWithNoun(pending.length, "extra run");
@@ -73,14 +84,43 @@ export async function explainTrials(
     }
     for (const subject of group) subject.problem = problem;
   }
+}
+
+/** Also writes the profiles to `out`, before the report, which links only those that exist. */
+function addExplanations(
+  { result, unredacted, redact }: Findings,
+  subjects: readonly Subject[],
+  out: string | undefined,
+): Findings {
   const files = new Map<string, string>();
-  const linked = session.out === undefined ? undefined : files;
-  const earlier = subjects.some(isRestored) ? readEarlierExplanations(session.out) : [];
+  const linked = out === undefined ? undefined : files;
+  const earlier = subjects.some(isRestored) ? readEarlierExplanations(out) : [];
   const explanations = subjects.map((subject) => {
     const kept = isRestored(subject) && earlier.find(({ label }) => label === subject.names.label);
     return kept ? { ...kept, ...subject.names } : toExplanation(subject, linked);
   });
-  return { explanations, files };
+  return {
+    // A gate needs the full paths to match the functions of two versions, and redacts them itself.
+    result: { ...result, explanations: readGateOrder() ? explanations : redact(explanations) },
+    unredacted: { ...unredacted, explanations },
+    redact,
+    failures: out === undefined ? [] : saveProfiles(out, files, redact),
+  };
+}
+
+/** Returns its error, if any, because a failure to write the profiles must not cost the report. */
+function saveProfiles(out: string, files: ReadonlyMap<string, string>, redact: Redact): unknown[] {
+  try {
+    for (const [name, text] of files) {
+      const file = path.join(out, name);
+      fs.mkdirSync(path.dirname(file), { recursive: true });
+      saveDerivedFile(file, redact(text));
+    }
+    return [];
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) return [error];
+    return [ioError(error, `cannot write the profiles to --out ${out}`)];
+  }
 }
 
 function isRestored({ problem }: Subject): boolean {
@@ -132,7 +172,7 @@ async function profileTrial(
   { trial, source }: MeasuredTrial,
   subjects: readonly Subject[],
   { onTrial: _, ...session }: Session,
-  { dataParent, hasInlining }: ExplainOptions & { readonly dataParent: string },
+  { dataParent, hasInlining }: ProfileOptions,
 ): Promise<void> {
   const byIndex = new Map(subjects.map((subject) => [subject.origin!.index, subject]));
   // Earlier runs of the trial shape the store, so they are repeated even without a subject.
@@ -153,7 +193,7 @@ async function profileTrial(
     signal,
     progress,
     onFindings: (found) => {
-      findings = found;
+      findings = found as RunFindings;
     },
   });
   try {

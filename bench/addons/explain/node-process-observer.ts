@@ -3,7 +3,10 @@
 //
 // Invariant: a node that exits or does not respond never fails or hangs the run. It gets a note.
 
+import { fileURLToPath } from "node:url";
 import type { Timer } from "../../measure/time/timer.ts";
+import { replaceNodeEntry } from "../../stores/cluster/node-command.ts";
+import type { NodeProcessHooks } from "../../targets/instrument.ts";
 import type { NodeObserver } from "./node-observer.ts";
 import type { ProcessProfile } from "./profiler.ts";
 import { summarizeQuorumWaits, type WaitBucket } from "./quorum-recorder.ts";
@@ -38,20 +41,26 @@ interface ObservedNode {
   wasPaused: boolean;
 }
 
+const ENTRY = fileURLToPath(new URL("./profiled-node-main.ts", import.meta.url));
 /** Long enough to serialize a large profile on a busy machine. */
 const REPLY_TIMEOUT_NS = 20e9;
 
-export class NodeProcessObserver implements NodeObserver {
+export class NodeProcessObserver implements NodeObserver, NodeProcessHooks {
+  readonly #v8Flags: readonly string[];
   readonly #timer: Pick<Timer, "after">;
   /** The latest process of each node. */
   readonly #nodes = new Map<string, ObservedNode>();
   #phase: "idle" | "started" | "measuring" | "ended" = "idle";
 
-  constructor(timer: Pick<Timer, "after">) {
+  constructor(timer: Pick<Timer, "after">, v8Flags: readonly string[] = []) {
     this.#timer = timer;
+    this.#v8Flags = v8Flags;
   }
 
-  /** Registers a process that has begun to serve requests. */
+  mapCommand(command: readonly string[]): string[] {
+    return replaceNodeEntry(command, [...this.#v8Flags, ENTRY]);
+  }
+
   addNode(id: string, channel: NodeChannel): void {
     // A process that starts after the measured part has nothing to report.
     if (this.#phase === "ended") return;

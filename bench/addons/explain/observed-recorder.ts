@@ -3,21 +3,17 @@
 
 import type { OperationKind } from "../../../workloads/workload.ts";
 import { Recorder, type RecorderOptions } from "../../measure/record/recorder.ts";
-import type { MeasurementObserver } from "../../measure/record/watch.ts";
 import { Outcome } from "../../measure/target.ts";
 
-export function createRecorder(
-  observer: MeasurementObserver | undefined,
-  options: RecorderOptions,
-): Recorder {
-  const isObserved = observer !== undefined && options.latency;
-  return isObserved ? new ObservedRecorder(observer, options) : new Recorder(options);
+interface OperationObserver {
+  /** Called for each successful operation, in the warm-up too. */
+  onOperation(intendedNs: number, sentNs: number, doneNs: number, kind: OperationKind): void;
 }
 
-class ObservedRecorder extends Recorder {
-  readonly #observer: MeasurementObserver;
+export class ObservedRecorder extends Recorder {
+  readonly #observer: OperationObserver;
 
-  constructor(observer: MeasurementObserver, options: RecorderOptions) {
+  constructor(observer: OperationObserver, options: RecorderOptions) {
     super(options);
     this.#observer = observer;
   }

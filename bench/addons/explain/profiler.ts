@@ -2,7 +2,6 @@
 
 import type { Session } from "node:inspector";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { SamplerTimes } from "../../measure/costs/thread-times.ts";
 import { systemTimer, type Timer } from "../../measure/time/timer.ts";
 import {
   type CpuProfile,
@@ -12,6 +11,7 @@ import {
   SAMPLING_INTERVAL_US,
   type ThreadProfile,
 } from "./cpu-profile.ts";
+import { SamplerTimes } from "./sampler-threads.ts";
 import { findWaitShares } from "./wait-lines.ts";
 import { WorkerProfiler } from "./worker-profiler.ts";
 

@@ -1,16 +1,17 @@
 // Observes one profiled run, in the process that sends its load, and assembles its explanation.
 
-import v8 from "node:v8";
 import { type EngineStats, STATS_COUNTERS } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import type { Explanation } from "../../../reports/model/explanation.ts";
 import type { OperationKind } from "../../../workloads/workload.ts";
 import type { RunOutcome } from "../../measure/phase.ts";
+import { Recorder, type RecorderOptions } from "../../measure/record/recorder.ts";
 import { computeStatsDelta } from "../../measure/record/stats-delta.ts";
 import type { MeasurementObserver } from "../../measure/record/watch.ts";
 import type { MeasuredStore, WatchedEvent } from "../../measure/store.ts";
 import { SYNC_CALL } from "./cpu-profile.ts";
 import type { NodeObserver } from "./node-observer.ts";
+import { ObservedRecorder } from "./observed-recorder.ts";
 import { summarizeProfiles } from "./profile-summary.ts";
 import { ProcessProfiler } from "./profiler.ts";
 import { SlowOperations } from "./slow-operations.ts";
@@ -33,12 +34,6 @@ interface ExplainerOptions {
 const UNTIMED_NOTE =
   "Slow operations were not examined, because this run does not time single operations in the " +
   "profiled thread (--latency off, --cores, --agents, or a benchmark of batches or whole scans).";
-
-/** Affects only code that V8 compiles later, so call it before the store's code has run. */
-export function disableInlining(): void {
-  v8.setFlagsFromString("--no-turbo-inlining");
-  v8.setFlagsFromString("--no-maglev-inlining");
-}
 
 export class RunExplainer implements MeasurementObserver {
   readonly #options: ExplainerOptions;
@@ -65,6 +60,10 @@ export class RunExplainer implements MeasurementObserver {
     this.#profiler.beginMeasurement();
     this.#slowOperations.beginMeasurement();
   }
+
+  readonly createRecorder = (options: RecorderOptions): Recorder => {
+    return options.latency ? new ObservedRecorder(this, options) : new Recorder(options);
+  };
 
   onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void {
     this.#hasTimedOperations = true;

@@ -3,8 +3,9 @@
 // interrupts, so it also replies while it computes or is in Atomics.wait, but not in native code.
 
 import type { Session } from "node:inspector";
-import { readThreadCpuNs, type SamplerTimes } from "../../measure/costs/thread-times.ts";
+import { readThreadCpuNs } from "../../measure/costs/thread-times.ts";
 import { type CpuProfile, SAMPLING_INTERVAL_US } from "./cpu-profile.ts";
+import type { SamplerTimes } from "./sampler-threads.ts";
 
 /** Both expressions run in the worker. The link has the form `PID/task/TID`; see proc(5). */
 const THREAD_ID_EXPRESSION = `process.getBuiltinModule("fs").readlinkSync("/proc/thread-self")`;

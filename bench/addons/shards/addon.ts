@@ -2,4 +2,11 @@
 
 import type { Addon } from "../../addon.ts";
 
-export const SHARDS_ADDON: Addon = {};
+export const SHARDS_ADDON: Addon = {
+  planDivider: async () => {
+    const { applySplit } = await import("./split.ts");
+    const { describeBlocks } = await import("./shard.ts");
+    return { applySplit, describeBlocks };
+  },
+  shardFlags: () => import("./flags.ts"),
+};

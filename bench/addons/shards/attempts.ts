@@ -1,4 +1,4 @@
-// Finds the attempts at each block (bench/addons/shards/blocks.ts) in the journal of a shard.
+// Finds the attempts at each block (blocks.ts) in the journal of a shard.
 //
 // Invariants:
 //  I1. All rows of an attempt were measured on one machine, with one environment. A row from
@@ -7,8 +7,11 @@
 //      journals are named, so that measuring a block again cannot improve a verdict.
 
 import { compareEnvironments } from "../../../reports/analysis/provenance.ts";
-import type { Row } from "../../../reports/model/result.ts";
-import type { JournalEntry, JournalSession } from "../../run/journal/journal-entry.ts";
+import {
+  isCompleteRow,
+  type JournalEntry,
+  type JournalSession,
+} from "../../run/journal/journal-entry.ts";
 import type { Block } from "./blocks.ts";
 
 /** The latest entry of each run that an attempt has reached; never empty. */
@@ -66,11 +69,6 @@ export function chooseAttempt(block: Block, attempts: readonly Attempt[]): Attem
 
 function isSuccessful(block: Block, attempt: Attempt): boolean {
   return attempt.length === block.length && attempt.every(({ row }) => isCompleteRow(row));
-}
-
-/** Returns whether a run completed and need not be repeated. */
-export function isCompleteRow({ failure, partial }: Row): boolean {
-  return failure === undefined && !partial;
 }
 
 function canContinue(attempt: Attempt, { machine, environment }: JournalSession): boolean {

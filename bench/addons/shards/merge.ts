@@ -1,25 +1,35 @@
 // Combines the journals of an experiment's shards into the rows of one result. It never measures.
 //
 //  1. Each journal must come from the same plan, build and user code as this command.
-//  2. Each block contributes the rows of one attempt (attempts.ts), or none: the
-//     rows of an unfinished block would have no partners to be compared with.
+//  2. Each block contributes the rows of one attempt (attempts.ts), or none: the rows of an
+//     unfinished block would have no partners to be compared with.
 //  3. Each row is labelled with its machine, and the result describes every machine.
 
 import fs from "node:fs";
 import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { spreadEngineChecks } from "../../../reports/analysis/engine-checks.ts";
+import { withholdFormerMetrics } from "../../../reports/analysis/metrics/revisions.ts";
+import { sumSessionSeconds } from "../../../reports/analysis/practical-time.ts";
 import type { Environment, Row } from "../../../reports/model/result.ts";
 import { describeClientChange, getClientMethod } from "../../../reports/stored/client-method.ts";
 import { getConditionsKey, getMachineKey } from "../../../reports/stored/conditions.ts";
 import { upgradeRow } from "../../../reports/stored/upgrade.ts";
-import { listFaultCommands } from "../../plan/format-plan.ts";
-import type { ExperimentRun } from "../../plan/plan.ts";
-import type { Provenance, Session } from "../../run/benchmark.ts";
+import {
+  createMeasurement,
+  type ExperimentDetails,
+  type ExperimentOptions,
+  planExperiment,
+} from "../../methods/experiment/method.ts";
+import type { ExperimentPlan, ExperimentRun } from "../../plan/plan.ts";
+import type { Benchmark, Provenance, Session } from "../../run/benchmark.ts";
 import { JOURNAL_NAME, Journal } from "../../run/journal/journal.ts";
 import type { JournalEntry } from "../../run/journal/journal-entry.ts";
 import { listSessions, readSavedResult } from "../../run/journal/row-origins.ts";
-import { DB_BENCH } from "../../spec/external-stores.ts";
-import { checkFolder, checkReportFolder } from "../../system/folders.ts";
+import { findEngineChange } from "../../run/journal/store-versions.ts";
+import { collectRows } from "../../run/measure-plan.ts";
+import type { Experiment } from "../../spec/experiment-file.ts";
+import { checkDataFolder, checkFolder, checkReportFolder } from "../../system/folders.ts";
 import { isSameRedacted } from "../../system/redaction.ts";
 import { UsageError } from "../../system/usage.ts";
 import { chooseAttempt, listAttempts } from "./attempts.ts";
@@ -28,38 +38,74 @@ import { describeShardedPlan } from "./shard.ts";
 import { readShardJournal, type ShardJournal } from "./shard-journal.ts";
 
 /** A shard that has to run, or to run again, before the result is complete. */
-export interface MissingShard extends Shard {
+interface MissingShard extends Shard {
   /** Its output folder, or a new one beside those of the other shards. */
   readonly out: string;
 }
 
-export interface MergedShards {
-  /** In planned order, as on one machine. */
-  readonly rows: readonly Row[];
-  /** The planned run of each row. */
-  readonly runs: readonly ExperimentRun[];
-  /** Absent if no block is complete. */
-  readonly provenance?: Provenance;
+export interface Merge extends Benchmark<ExperimentDetails> {
+  readonly plan: Pick<ExperimentPlan, "runs" | "leftOut">;
+  readonly gaps: MergeGaps;
+}
+
+export interface MergeGaps {
   readonly blockCount: number;
   readonly missingBlockCount: number;
-  readonly missingShards: readonly MissingShard[];
-  /** Whether faults or rivals run external commands, which a shard must be allowed to do. */
-  readonly hasCommands: boolean;
+  readonly shards: readonly MissingShard[];
 }
 
 /**
- * Throws UsageError if a journal does not belong to the plan, or if the result would replace
+ * Rejects with UsageError if a journal does not belong to the plan, or if the result would replace
  * anything but an earlier merge of the same measurements.
  *
  * @param inputs the folders of shards, or their journals
  */
-export function mergeShards(
-  { runs, spec }: { readonly runs: readonly ExperimentRun[]; readonly spec: object },
+export async function prepareMerge(
+  experiment: Experiment,
   inputs: readonly string[],
-  { warn, out }: Session,
-): MergedShards {
-  const journals = readJournals(runs, inputs, warn);
+  options: ExperimentOptions,
+  session: Session,
+): Promise<Merge> {
+  // Planning opens each engine once to validate its settings.
+  const dataParent = checkDataFolder(session, "--out", session.out);
+  const planned = await planExperiment(experiment, options, session, dataParent);
+  const { runs, leftOut } = planned.plan;
+  const journals = readJournals(runs, inputs, session.warn);
   const blocks = listBlocks(runs);
+  const { entries, missing } = chooseEntries(blocks, journals);
+  const rows = entries.map(({ row, session }) => upgradeRow({ ...row, machine: session.machine! }));
+  checkVersions(rows);
+  checkMergeFolder(session.out, rows, planned.recorded.spec);
+  const runByIndex = new Map(runs.map((run) => [run.index, run]));
+  const joined = withholdFormerMetrics(spreadEngineChecks(rows));
+  const measured = joined.map((row, i) => ({ row, run: runByIndex.get(entries[i]!.index)! }));
+  const change = await findEngineChange(measured);
+  if (change !== undefined) {
+    throw new UsageError(
+      `the shards measured ${change}; merge them where that version is installed, or measure ` +
+        "them again in new folders",
+    );
+  }
+  const outcome = collectRows(planned.plan, measured, missing.size > 0);
+  const counts = { blockCount: blocks.length, missingBlockCount: missing.size };
+  const summary = { ...counts, discardedFailures: listDiscardedFailures(journals, entries) };
+  const provenance = entries.length > 0 ? describeOrigins(entries, summary) : undefined;
+  return {
+    ...planned.recorded,
+    dataParent,
+    diskUse: false,
+    plan: { runs, leftOut },
+    gaps: { ...counts, shards: listMissingShards(journals, blocks, missing) },
+    describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
+    async measure() {
+      const seconds = sumSessionSeconds(provenance?.sessions ?? []);
+      return { ...createMeasurement(planned, outcome, session, seconds), provenance };
+    },
+  };
+}
+
+/** Returns the entries that count, in planned order, and the blocks that have none. */
+function chooseEntries(blocks: readonly Block[], journals: readonly ShardJournal[]) {
   const attempts = journals.map(({ entries }) => listAttempts(blocks, entries));
   const missing = new Set<Block>();
   const entries = blocks.flatMap((block) => {
@@ -68,25 +114,7 @@ export function mergeShards(
     if (attempt === undefined) missing.add(block);
     return attempt ?? [];
   });
-  entries.sort((a, b) => a.index - b.index);
-  const rows = entries.map(({ row, session }) => upgradeRow({ ...row, machine: session.machine! }));
-  checkVersions(rows);
-  checkMergeFolder(out, rows, spec);
-  const runByIndex = new Map(runs.map((run) => [run.index, run]));
-  const discardedFailures = listDiscardedFailures(journals, entries);
-  const counts = { blockCount: blocks.length, missingBlockCount: missing.size };
-  return {
-    rows,
-    runs: entries.map(({ index }) => runByIndex.get(index)!),
-    ...(entries.length > 0 && {
-      provenance: describeOrigins(entries, { ...counts, discardedFailures }),
-    }),
-    ...counts,
-    missingShards: listMissingShards(journals, blocks, missing),
-    hasCommands:
-      listFaultCommands(runs).length > 0 ||
-      runs.some(({ rival }) => rival && rival.program.argv[0] !== DB_BENCH),
-  };
+  return { entries: entries.sort((a, b) => a.index - b.index), missing };
 }
 
 function readJournals(

@@ -6,15 +6,17 @@ import path from "node:path";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
+import { findSharedStore, type RunSelection } from "../../methods/experiment/method.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { hashInputs } from "../../plan/user-modules.ts";
-import { JOURNAL_NAME, Journal, type JournalPlan } from "../../run/journal/journal.ts";
+import { JOURNAL_NAME, Journal } from "../../run/journal/journal.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { computeSha256 } from "../../system/package-info.ts";
 import { getSourceHash } from "../../system/source-hash.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isAttached, isVirtual } from "../../targets.ts";
-import { formatShard, listBlocks, type Shard, selectBlocks } from "./blocks.ts";
+import { isVirtual } from "../../targets.ts";
+import { listReusableEntries } from "./attempts.ts";
+import { type Block, formatShard, listBlocks, type Shard, selectBlocks } from "./blocks.ts";
 import { readShardJournal, type ShardedPlan } from "./shard-journal.ts";
 
 export function describeShardedPlan(runs: readonly ExperimentRun[]): ShardedPlan {
@@ -29,7 +31,7 @@ export function planShard(
   all: readonly ExperimentRun[],
   shard: Shard,
   out: string | undefined,
-): { readonly runs: readonly ExperimentRun[]; readonly journal: JournalPlan } {
+): RunSelection {
   refuseSharedStore(all);
   const plan = describeShardedPlan(all);
   if (out !== undefined && Journal.isIn(nodeFileSystem, out)) {
@@ -40,18 +42,17 @@ export function planShard(
       );
     }
   }
+  const blocks = listBlocks(all);
   return {
-    runs: selectBlocks(listBlocks(all), shard).flat(),
-    journal: { runs: all, shard: { ...shard, build: plan.build }, machine: identifyMachine() },
+    runs: selectBlocks(blocks, shard).flat(),
+    journal: {
+      runs: all,
+      shard: { ...shard, build: plan.build },
+      machine: identifyMachine(),
+      selectReusable: (entries, session) => listReusableEntries(blocks, entries, session),
+    },
+    summarize: (remaining, remainingMs) => describeShard(blocks, shard, remaining, remainingMs),
   };
-}
-
-/** Returns the address of a store that the runs use but do not start. */
-export function findSharedStore(runs: readonly ExperimentRun[]): string | undefined {
-  const all = runs.map(({ target, addresses, store }) => {
-    return isAttached(target) ? addresses?.[0] : store?.address;
-  });
-  return all.find((address) => address !== undefined);
 }
 
 function refuseSharedStore(runs: readonly ExperimentRun[]): void {
@@ -75,7 +76,7 @@ function identifyMachine(): string {
 /** Says how many shards can have work, and how long the experiment takes with that many. */
 export function describeBlocks(runs: readonly ExperimentRun[], scheduler: Scheduler): string[] {
   const blocks = listBlocks(runs);
-  if (blocks.length === 0) return [];
+  if (blocks.length === 0 || findSharedStore(runs)) return [];
   const longestMs = blocks.reduce(
     (max, block) => Math.max(max, scheduler.estimateAloneMs(block)),
     0,
@@ -89,13 +90,12 @@ export function describeBlocks(runs: readonly ExperimentRun[], scheduler: Schedu
   ];
 }
 
-export function describeShard(
-  all: readonly ExperimentRun[],
+function describeShard(
+  blocks: readonly Block[],
   shard: Shard,
   remaining: readonly ExperimentRun[],
   remainingMs: number,
 ): string[] {
-  const blocks = listBlocks(all);
   const own = selectBlocks(blocks, shard);
   const total = formatCountWithNoun(blocks.length, "block");
   const name = `shard ${formatShard(shard)}`;

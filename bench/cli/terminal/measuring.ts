@@ -99,7 +99,7 @@ export async function runMeasuringCommand<Details>(
   measuring: MeasuringCommand<Details>,
 ): Promise<Exit> {
   const { dryRun, json } = command.opts<{ readonly dryRun?: true; readonly json?: true }>();
-  const explain = readExplainFlags(command);
+  const extraTrials = await readExplainFlags(command);
   const display = new ProgressDisplay(context, measuring);
   const terminal = createTerminal(context, display);
   const interrupt = new Interrupt(terminal);
@@ -109,7 +109,6 @@ export async function runMeasuringCommand<Details>(
     ...context,
     interleaver: gate && createInterleaver(gate),
     out: measuring.out,
-    explain,
     signal: interrupt.signal,
     onState: display.onState,
     emit: (event) => {
@@ -148,7 +147,7 @@ export async function runMeasuringCommand<Details>(
       });
       return interrupt.signal.aborted ? Exit.interrupted : Exit.ok;
     }
-    const outcome = await runBenchmark(method, benchContext);
+    const outcome = await runBenchmark(method, benchContext, extraTrials);
     display.clear();
     const elapsedMs = (context.clock.now() - startNs) / 1e6;
     const out = outcome.reportFile === undefined ? undefined : measuring.out;

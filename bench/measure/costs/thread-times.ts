@@ -4,8 +4,6 @@ import fs from "node:fs";
 
 const TASKS_DIR = "/proc/self/task";
 
-/** The name of V8's sampler threads, from V8's src/profiler/cpu-profiler.cc. */
-const SAMPLER_NAME = "v8:ProfEvntProc";
 /** Part of the name of the threads that compile and collect garbage (Node's node_platform.cc). */
 const HELPER_NAME = "V8Worker";
 
@@ -19,7 +17,7 @@ function readTaskFile(threadId: string, name: string): string | undefined {
 }
 
 /** Returns the IDs of the threads whose names contain `name`. */
-function listThreads(name: string): string[] {
+export function listThreads(name: string): string[] {
   try {
     return fs.readdirSync(TASKS_DIR).filter((id) => readTaskFile(id, "comm")?.includes(name));
   } catch {
@@ -47,28 +45,6 @@ function sumNs({ user, system }: NodeJS.CpuUsage): number {
 export function readThreadCpuNs(threadId: string): number | undefined {
   const cpuNs = Number.parseInt(readTaskFile(threadId, "schedstat") ?? "", 10);
   return cpuNs > 0 ? cpuNs : undefined;
-}
-
-/** Adds up the CPU time of V8's sampler threads, of which each profiled thread has one. */
-export class SamplerTimes {
-  readonly #cpuNsById = new Map<string, number>();
-
-  /** Must be called after a thread has started its profiler. */
-  findThreads(): void {
-    for (const id of listThreads(SAMPLER_NAME))
-      if (!this.#cpuNsById.has(id)) this.#cpuNsById.set(id, 0);
-  }
-
-  /** A sampler that has ended counts with its last reading. */
-  readTotalNs(): number {
-    let totalNs = 0;
-    for (const [id, previousNs] of this.#cpuNsById) {
-      const cpuNs = readThreadCpuNs(id) ?? previousNs;
-      this.#cpuNsById.set(id, cpuNs);
-      totalNs += cpuNs;
-    }
-    return totalNs;
-  }
 }
 
 /** Reads the CPU time of the process, and of its threads other than this one and V8's helpers. */

@@ -10,12 +10,12 @@
 import type { Engine, EngineStats } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import type { OperationKind } from "../../../workloads/workload.ts";
 import { CostMeter, type Costs, type HarnessCosts, type ProcessCounters } from "../costs/costs.ts";
 import type { DiskMeter } from "../costs/disk-meter.ts";
 import { ProcessCosts } from "../costs/process-costs.ts";
 import type { Progress } from "../progress.ts";
 import type { NonEngineStore, WatchedEvent } from "../store.ts";
+import type { Recorder, RecorderOptions } from "./recorder.ts";
 import { EventLog, type OpenEvent, SampleSeries, type UsageSoFar } from "./watch-series.ts";
 
 /** Slightly less than a second, since heartbeats may be early. */
@@ -56,8 +56,8 @@ export interface LiveState {
 /** Follows the measured part of a profiled run. */
 export interface MeasurementObserver {
   beginMeasurement(): void;
-  /** Called for each successful operation whose latency is recorded, in the warm-up too. */
-  onOperation(intendedNs: number, sentNs: number, doneNs: number, kind?: OperationKind): void;
+  /** Supplies the recorder of a phase, through which it can see each operation. */
+  readonly createRecorder: (options: RecorderOptions) => Recorder;
   onEvent(event: WatchedEvent): void;
   endMeasurement(): void;
 }

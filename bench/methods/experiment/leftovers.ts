@@ -13,15 +13,15 @@ import { findLeftoverDataDirs } from "../../system/data-dir.ts";
  * nodes that were paused and therefore outlived their run. A locked folder belongs to an active run
  * and is skipped, even if that run's process is not visible to this one.
  *
- * @param isShard whether to leave the siblings alone. They belong to shards on other machines, and
- *        not every shared file system makes their locks visible here.
+ * @param isPart whether to leave the siblings alone. They have the parts of the plan that other
+ *        machines measure, and not every shared file system makes their locks visible here.
  */
 export async function removeDeadRuns(
   context: HostContext,
   out: string,
-  isShard: boolean,
+  isPart: boolean,
 ): Promise<void> {
-  for (const data of findLeftoverDataDirs(path.resolve(out, isShard ? "." : ".."))) {
+  for (const data of findLeftoverDataDirs(path.resolve(out, isPart ? "." : ".."))) {
     const runDir = path.dirname(data);
     if (!Journal.isIn(nodeFileSystem, runDir)) continue;
     const name = path.relative("", data);

@@ -1,31 +1,14 @@
-// The method of `run`: measures every combination of the settings in an experiment, and evaluates
-// its claims.
+// The method of `run`: measures every combination of the settings in an experiment.
 
 import fs from "node:fs";
 import { isUnbuiltDriver, isVersionedDriver } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { spreadEngineChecks } from "../../../reports/analysis/engine-checks.ts";
-import { withholdFormerMetrics } from "../../../reports/analysis/metrics/revisions.ts";
-import { countRepeats, sumSessionSeconds } from "../../../reports/analysis/practical-time.ts";
+import { countRepeats } from "../../../reports/analysis/practical-time.ts";
 import { formatCommand } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { redactCommand } from "../../../reports/redaction/commands.ts";
+import { findHook, requireHook } from "../../addon-hooks.ts";
 import { loadDatabases } from "../../addon-stores.ts";
-import {
-  checkClaims,
-  evaluateExperimentClaims,
-  listClaimWarnings,
-  nameEngines,
-} from "../../addons/claims/experiment-claims.ts";
-import type { Shard } from "../../addons/shards/blocks.ts";
-import { type MergedShards, mergeShards } from "../../addons/shards/merge.ts";
-import {
-  describeBlocks,
-  describeShard,
-  findSharedStore,
-  planShard,
-} from "../../addons/shards/shard.ts";
-import { applySplit } from "../../addons/shards/split.ts";
 import { findNetworkWarning } from "../../doctor/environment.ts";
 import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
 import { type ExperimentPlan, type ExperimentRun, planRuns, replaceRuns } from "../../plan/plan.ts";
@@ -40,11 +23,9 @@ import {
   type ExecuteSteps,
   type Executor,
 } from "../../run/executor.ts";
-import { Journal } from "../../run/journal/journal.ts";
+import { Journal, type JournalPlan } from "../../run/journal/journal.ts";
 import { checkResumableFolder, findSeedRule } from "../../run/journal/resume.ts";
-import { findEngineChange } from "../../run/journal/store-versions.ts";
 import {
-  collectRows,
   identifyByIndexes,
   listRivalWarnings,
   measurePlan,
@@ -68,8 +49,9 @@ import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { isCalculated, isEmbedded, isVirtual } from "../../targets.ts";
+import { isAttached, isCalculated, isEmbedded, isVirtual } from "../../targets.ts";
 import { removeDeadRuns } from "./leftovers.ts";
+import { listGateWarnings } from "./steps.ts";
 
 const LONGER_RUNS = { steady: "set `workload.time: 10s`", fixed: "raise `workload.records`" };
 
@@ -85,8 +67,8 @@ export interface ExperimentOptions {
   readonly dir?: string | undefined;
   /** The folder in which loaded stores are kept for reuse by later benchmarks. */
   readonly keep?: string | undefined;
-  /** The part of the experiment to measure. Default: all of it. */
-  readonly shard?: Shard | undefined;
+  /** Chooses the part of the plan to measure. Default: all of it. */
+  readonly select?: (runs: readonly ExperimentRun[]) => RunSelection;
   /** Whether faults and rivals may run external commands. */
   readonly allowCommands?: boolean | undefined;
   /** Whether to embed the source of the user's modules in the result. */
@@ -104,11 +86,16 @@ export interface ExperimentOptions {
   ) => Promise<ExecuteSteps>;
 }
 
+/** A part of a plan. It gets no report and no verdicts, which need all of the runs. */
+export interface RunSelection {
+  readonly runs: readonly ExperimentRun[];
+  readonly journal: JournalPlan;
+  summarize(remaining: readonly ExperimentRun[], remainingMs: number): string[];
+}
+
 export interface ExperimentDetails {
   /** The planned run of each row of the result. */
   readonly runs: readonly ExperimentRun[];
-  /** Present if the rows come from the journals of shards. */
-  readonly merged?: MergedShards;
 }
 
 export async function prepareExperiment(
@@ -117,15 +104,14 @@ export async function prepareExperiment(
   session: Session,
 ): Promise<Benchmark<ExperimentDetails>> {
   const { out, isDryRun } = session;
-  const { keep, dir, shard } = options;
-  if (out !== undefined && !isDryRun) await removeDeadRuns(session, out, shard !== undefined);
+  const { keep, dir, select } = options;
+  if (out !== undefined && !isDryRun) await removeDeadRuns(session, out, select !== undefined);
   const usesOutputFolder = dir === undefined && out !== undefined;
   const dataParent = checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? out);
   const planned = await planExperiment(experiment, options, session, dataParent);
-  const { plan, repeatsAdvice, title } = planned;
-  const { runs, journal } = shard
-    ? planShard(plan.runs, shard, out)
-    : { runs: plan.runs, journal: { runs: plan.runs } };
+  const { plan, claims, title } = planned;
+  const part = select?.(plan.runs);
+  const { runs, journal } = part ?? { runs: plan.runs, journal: { runs: plan.runs } };
   const ownPlan = replaceRuns(plan, runs);
   const listRemainingRuns = (scheduler: Scheduler) => {
     const trials = ownPlan.trials.filter((trial) => !scheduler.isDone(identifyByIndexes(trial)));
@@ -139,7 +125,8 @@ export async function prepareExperiment(
     session,
   );
   return {
-    ...describeBenchmark(experiment, plan, options),
+    ...planned.recorded,
+    omitsReport: part !== undefined,
     dataParent: keep ?? dataParent,
     ...(keep !== undefined && { diskUse: KEPT_STORES }),
     plan: { runs, leftOut: plan.leftOut },
@@ -150,16 +137,19 @@ export async function prepareExperiment(
       const cores = remaining.map((run) => run.cores ?? 1);
       // Agents use their own cores, so the local core count does not limit them.
       if (!isDryRun && source.agents === undefined) warnIfTooFewCores(session, cores);
-      const claims = repeatsAdvice === undefined ? [] : [`claims: ${repeatsAdvice}`];
-      const blocks = findSharedStore(runs) ? [] : describeBlocks(plan.runs, scheduler);
+      const divider = isDryRun ? await findHook("planDivider") : undefined;
+      const hints = [divider?.describeBlocks(plan.runs, scheduler), claims?.details];
       return {
         estimatedMs,
         // A rate search takes an unknown number of attempts.
         runs: remaining.some(({ search }) => search !== undefined) ? undefined : remaining.length,
-        summary: shard
-          ? describeShard(plan.runs, shard, remaining, estimatedMs)
-          : formatPlanSummary(plan, remaining, estimatedMs),
-        details: [...formatPlanDetails(ownPlan, experiment.title), ...blocks, ...claims],
+        summary:
+          part?.summarize(remaining, estimatedMs) ??
+          formatPlanSummary(plan, remaining, estimatedMs),
+        details: [
+          ...formatPlanDetails(ownPlan, experiment.title),
+          ...hints.flatMap((lines) => lines ?? []),
+        ],
       };
     },
     async measure(scheduler) {
@@ -171,68 +161,19 @@ export async function prepareExperiment(
       // A resumed experiment has measured only its remaining runs.
       const share = Math.max(1, remaining.length) / ownPlan.runs.length;
       const seconds = (session.clock.now() - startNs) / 1e9 / share;
-      // Claims are about the whole experiment, so only the merge evaluates them.
-      const evaluated = shard ? { ...experiment, claims: undefined } : experiment;
-      return createMeasurement(evaluated, planned, outcome, session, seconds);
+      const evaluated = part ? { ...planned, claims: undefined } : planned;
+      return createMeasurement(evaluated, outcome, session, seconds);
     },
   };
 }
 
-/** @param inputs the folders of the experiment's shards, or their journals */
-export async function prepareMerge(
-  experiment: Experiment,
-  inputs: readonly string[],
-  options: ExperimentOptions,
-  session: Session,
-): Promise<Benchmark<ExperimentDetails>> {
-  // Planning opens each engine once to validate its settings.
-  const dataParent = checkDataFolder(session, "--out", session.out);
-  const planned = await planExperiment(experiment, options, session, dataParent);
-  const { plan } = planned;
-  const described = describeBenchmark(experiment, plan, options);
-  const merged = mergeShards({ runs: plan.runs, spec: described.spec }, inputs, session);
-  const { rows, runs, provenance, missingBlockCount } = merged;
-  const joined = withholdFormerMetrics(spreadEngineChecks(rows));
-  const measured = joined.map((row, i) => ({ row, run: runs[i]! }));
-  const change = await findEngineChange(measured);
-  if (change !== undefined) {
-    throw new UsageError(
-      `the shards measured ${change}; merge them where that version is installed, or measure ` +
-        "them again in new folders",
-    );
-  }
-  const outcome = collectRows(plan, measured, missingBlockCount > 0);
-  return {
-    ...described,
-    dataParent,
-    diskUse: false,
-    plan: { runs: plan.runs, leftOut: plan.leftOut },
-    describe: async () => ({ estimatedMs: 0, runs: 0, summary: [], details: [] }),
-    async measure() {
-      const seconds = sumSessionSeconds(provenance?.sessions ?? []);
-      const measurement = createMeasurement(experiment, planned, outcome, session, seconds);
-      return { ...measurement, provenance, details: { ...measurement.details, merged } };
-    },
-  };
-}
-
-function describeBenchmark(
-  experiment: Experiment,
-  plan: ExperimentPlan,
-  options: ExperimentOptions,
-) {
-  const spec = buildRecordedExperiment(experiment, plan.runs);
-  return { spec, engines: plan.runs, withCode: options.withCode };
-}
-
-function createMeasurement(
-  experiment: Experiment,
-  { plan, namedRuns, absent, title }: Awaited<ReturnType<typeof planExperiment>>,
+export function createMeasurement(
+  { experiment, plan, claims, absent, title }: Awaited<ReturnType<typeof planExperiment>>,
   { runs, ...outcome }: PlanOutcome,
   { earlier }: Session,
   elapsedSeconds: number,
 ): Measurement<ExperimentDetails> {
-  const options = { absent, earlier, repeatSeconds: elapsedSeconds / countRepeats(outcome) };
+  const options = { earlier, repeatSeconds: elapsedSeconds / countRepeats(outcome) };
   return {
     ...outcome,
     kind: "experiment",
@@ -243,7 +184,7 @@ function createMeasurement(
     skipped: absent,
     warnings: [...listRivalWarnings(outcome.rows), ...listCostWarnings(outcome.rows, earlier)],
     typedNotes: describeShortRuns(outcome.rows, LONGER_RUNS),
-    claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, options),
+    claims: claims?.evaluate(outcome.rows, options),
     details: { runs },
   };
 }
@@ -257,16 +198,17 @@ function listCostWarnings(rows: readonly Row[], earlier: Session["earlier"]): st
 
 /**
  * Plans the runs and validates them up front, so that a long experiment does not fail partway. Also
- * returns the engines that are not installed (`absent`), and a message about how many repeats the
- * claims need.
+ * returns the engines that are not installed (`absent`), and what the result records of the plan.
  */
-async function planExperiment(
+export async function planExperiment(
   experiment: Experiment,
-  { file, keep, title, allowCommands }: ExperimentOptions,
+  { file, keep, title, allowCommands, withCode }: ExperimentOptions,
   session: Session,
   dataParent: string,
 ) {
   const { warn } = session;
+  const evaluator = experiment.claims && (await requireHook("claims", "`claims`"));
+  const divider = experiment.split && (await requireHook("planDivider", "`split`"));
   // Even a dry run starts each rival, to ask for its name.
   const entries = experiment.parts.flatMap(({ settings }) => settings.rival ?? []);
   const rivals = entries.map(({ command }) => command).filter((command) => command !== DB_BENCH);
@@ -287,18 +229,18 @@ async function planExperiment(
       protocol,
     );
     const absent = [...engines.absent, ...skipped];
-    const runs = applySplit(experiment, all.runs).map((run) => markVersion(run, names));
+    const labelled = divider?.applySplit(experiment, all.runs) ?? all.runs;
+    const runs = labelled.map((run) => markVersion(run, names));
     return { plan: replaceRuns(all, runs), absent };
   });
   for (const { engine, reason } of absent) {
     // A dry run has already said that it would build the driver.
     if (!isUnbuiltDriver(engine)) warn(`skipping engine ${engine}: ${reason}`);
   }
-  const namedRuns = nameEngines(plan.runs, engines.names);
-  const repeatsAdvice = await withFileContext(file, () =>
-    checkClaims(experiment, namedRuns, absent),
-  );
-  for (const warning of listClaimWarnings(experiment, namedRuns)) warn(warning);
+  const claims = await withFileContext(file, () => {
+    for (const warning of listGateWarnings(experiment, plan.runs)) warn(warning);
+    return evaluator?.planClaims(experiment, { ...plan, engineNames: engines.names, absent }, warn);
+  });
   for (const { cluster } of plan.runs) checkLatency(file, cluster?.latency);
   if (keep !== undefined && !plan.runs.some(isEmbedded)) {
     const experimentName = file ?? "the experiment";
@@ -306,7 +248,17 @@ async function planExperiment(
       `--keep applies only to target engine, which ${experimentName} does not use; remove --keep`,
     );
   }
-  return { plan, namedRuns, absent, repeatsAdvice, title: experiment.title ?? title };
+  const spec = buildRecordedExperiment(experiment, plan.runs);
+  const recorded = { spec, engines: plan.runs, withCode };
+  return { experiment, plan, recorded, absent, claims, title: experiment.title ?? title };
+}
+
+/** Returns the address of a store that the runs use but do not start. */
+export function findSharedStore(runs: readonly ExperimentRun[]): string | undefined {
+  const all = runs.map(({ target, addresses, store }) => {
+    return isAttached(target) ? addresses?.[0] : store?.address;
+  });
+  return all.find((address) => address !== undefined);
 }
 
 /** Throws UsageError if this machine cannot execute the runs. */

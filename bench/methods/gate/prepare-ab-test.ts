@@ -2,7 +2,6 @@
 
 import path from "node:path";
 import type { Clock } from "../../../engines/storage/machine.ts";
-import type { ExplanationOptions } from "../../addons/explain/gate/explanation.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder } from "../../system/folders.ts";
 import { planMeasuring } from "./alternation/measuring-plan.ts";
@@ -10,10 +9,15 @@ import { prepareModules } from "./checkout/pair-modules.ts";
 import { type PairOptions, VersionPair } from "./checkout/version-pair.ts";
 import { type AbTestOptions, type MeasurePair, SIDES, type Side } from "./round.ts";
 import type { GateEvaluationOptions } from "./verdict/evaluation.ts";
-import { Checkout, findRingbenchEntry } from "./versions.ts";
+import { Checkout, findRingbenchEntry, type MeasuredRunOptions } from "./versions.ts";
 
 /** The measured command is one of ringbench, or that of another tool. */
 export type Benchmark = { readonly args: readonly string[] } | ToolBenchmark;
+
+/** How to run the measured command in each version. */
+export type VersionCommands = Readonly<
+  Record<Side, Pick<MeasuredRunOptions, "dir" | "program" | "args" | "env">>
+>;
 
 export interface ToolBenchmark {
   prepare(setup: AbTestSetup): Promise<PreparedAbTest>;
@@ -33,7 +37,7 @@ export interface AbTestSetup extends PairOptions {
 export interface PreparedAbTest extends Pick<AbTestOptions, "fallback"> {
   readonly measure: MeasurePair;
   /** How to run the versions for a profile; undefined if one of them cannot be profiled. */
-  readonly profiled?: ExplanationOptions["versions"] | undefined;
+  readonly profiled?: VersionCommands | undefined;
   readonly allowNew?: true;
   /** Whether the runs of a pair meet the same speed of the machine. */
   readonly isPaired?: boolean;

@@ -24,3 +24,8 @@ export interface JournalEntry extends Origin {
   readonly index: number;
   readonly row: Row;
 }
+
+/** Returns whether a run completed and need not be repeated. */
+export function isCompleteRow({ failure, partial }: Row): boolean {
+  return failure === undefined && !partial;
+}

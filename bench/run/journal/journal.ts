@@ -11,7 +11,7 @@
 // the change is reverted.
 //
 // The plan of a shard also has `shard`, and lists the runs of all shards. It cannot change. Its
-// sessions may be on different machines; attempts.ts decides which rows count.
+// sessions may be on different machines; `selectReusable` decides which rows count.
 //
 // Commands such as `engines` use a temporary journal, which is deleted once their result is
 // complete. Its first line has the `spec` instead of the runs, and only the same spec can resume
@@ -37,13 +37,16 @@ import {
 import { RESULT_SCHEMA_VERSION } from "../../../reports/model/document.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { toRedactedJson } from "../../../reports/redaction/commands.ts";
-import { isCompleteRow, listReusableEntries } from "../../addons/shards/attempts.ts";
-import { listBlocks, type Shard } from "../../addons/shards/blocks.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import type { SeedRule } from "../../plan/protocol.ts";
 import { type CodeFile, listCodeHashes } from "../../plan/user-code.ts";
 import { getRingbenchVersion } from "../../system/package-info.ts";
-import type { JournalEntry, JournalSession, Origin } from "./journal-entry.ts";
+import {
+  isCompleteRow,
+  type JournalEntry,
+  type JournalSession,
+  type Origin,
+} from "./journal-entry.ts";
 import { isSamePlan, JournalRedaction } from "./journal-redaction.ts";
 
 export const JOURNAL_NAME = "runs.jsonl";
@@ -52,13 +55,17 @@ const NEWLINE = 10;
 /** The indexes of a trial's runs in an experiment's plan or, in a journal with a spec, its name. */
 export type TrialKey = readonly number[] | string;
 
+/** For a shard: returns those of its entries that a new session need not measure again. */
+type SelectReusable = (entries: readonly JournalEntry[], session: JournalSession) => JournalEntry[];
+
 /** Identifies the benchmark that a journal belongs to. */
 export type JournalPlan = (
   | { readonly runs: readonly ExperimentRun[]; readonly spec?: undefined }
   | { readonly runs?: undefined; readonly spec: object }
 ) & {
   /** Present if only one shard of the runs is measured. `build` is the hash of the source. */
-  readonly shard?: Shard & { readonly build: string };
+  readonly shard?: { readonly number: number; readonly count: number; readonly build: string };
+  readonly selectReusable?: SelectReusable;
   /** For a shard: the hash of this machine's name. */
   readonly machine?: string;
   readonly seeds?: SeedRule;
@@ -73,7 +80,7 @@ export class Journal {
   readonly #rows = new Map<number | string, readonly Row[]>();
   readonly #origins = new Map<Row, Origin>();
   /** The runs that a shard has recorded, in order. Undefined unless this is a shard's journal. */
-  #shard: { readonly runs: readonly ExperimentRun[]; readonly entries: JournalEntry[] } | undefined;
+  #shard: { readonly select: SelectReusable; readonly entries: JournalEntry[] } | undefined;
   #sizeBytes = 0;
   /**
    * A changed plan is not written until its first row is, so that a rejected resume leaves the file
@@ -102,7 +109,7 @@ export class Journal {
   static open(
     fileSystem: FileSystem,
     dir: string,
-    { runs = [], spec, shard, seeds }: JournalPlan,
+    { runs = [], spec, shard, selectReusable, seeds }: JournalPlan,
     code: readonly CodeFile[] = [],
     redaction = new JournalRedaction({ runs, spec, code }),
   ): Journal | undefined {
@@ -127,7 +134,7 @@ export class Journal {
       const isSame = spec || shard ? isSamePlan(lines[0]?.text, plan) : hasCommonRun(lines, runs);
       if (lines.length > 0 && !isSame) return undefined;
       journal = new Journal(fileSystem.openSync(name, "write"), lock, redaction);
-      if (shard !== undefined) journal.#shard = { runs, entries: [] };
+      if (selectReusable !== undefined) journal.#shard = { select: selectReusable, entries: [] };
       const latest = journal.#read(lines, { runs, code });
       if (latest === undefined) journal.#write(plan);
       else if (latest !== plan) journal.#unwrittenPlan = plan;
@@ -175,8 +182,7 @@ export class Journal {
   beginSession(session: JournalSession, nowMs: () => number): void {
     this.#current = { session, nowMs };
     if (this.#shard === undefined) return;
-    const { runs, entries } = this.#shard;
-    for (const entry of listReusableEntries(listBlocks(runs), entries, session)) {
+    for (const entry of this.#shard.select(this.#shard.entries, session)) {
       this.#rows.set(entry.index, [entry.row]);
       this.#origins.set(entry.row, entry);
     }
@@ -290,7 +296,7 @@ interface PlanLine extends PlannedRuns {
   readonly knowsCosts?: true;
   /** The flags by the name of their command, followed by the identities of its inputs. */
   readonly spec?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-  readonly shard?: Shard;
+  readonly shard?: JournalPlan["shard"];
 }
 
 function isFromSameVersion(

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //  I1. All rows of a result were measured on one machine with one version of the code. Shards
-//      apply this rule to each block instead (attempts.ts).
+//      apply this rule to each block instead.
 //  I2. A repeat (a reproduction of an earlier result) contains only rows that were measured for it.
 //  I3. The dates and the environment of a result are derived from its rows, so they do not change
 //      when a resumed benchmark measures nothing.

@@ -19,7 +19,6 @@ import type { RowNote } from "../../../reports/model/row/row-notes.ts";
 import { TraceWorkload } from "../../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../../workloads/steps/step-workload.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
-import { withProfiler } from "../../addons/explain/profiled-run.ts";
 import { checkCompactions } from "../../measure/background-failure.ts";
 import { measureInCalls } from "../../measure/calls.ts";
 import { loadInBatches } from "../../measure/load.ts";
@@ -37,6 +36,7 @@ import { withLaterSeed } from "../../plan/later-seeds.ts";
 import type { KeptFolder, PlannedRun, RunFault } from "../../plan/planned-run.ts";
 import { EVENTS_MAX, HistoryLog } from "../../staleness/history-log.ts";
 import { hasWorkloadFile } from "../../system/input/workload-file.ts";
+import type { RunSteps } from "../../targets/instrument.ts";
 import { formatProgressName } from "../../targets/row-names.ts";
 import { openTimed, type RunTarget, toSharedWorkload } from "../../targets/run-target.ts";
 import { isDatabase, isEmbedded, isSimulated } from "../../targets.ts";
@@ -206,8 +206,8 @@ export class Execution {
     const parts = { workload: this.#workload, store, observer: this.#observer, isFirst };
     const measurement = new Measurement(this.#run, parts);
     const measure: Measure = (settings) => this.#measure(sampled, settings);
-    const measured = { target: this.#target, store, warmUp: () => measurement.warmUp(measure) };
-    const outcome = await withProfiler(this.#run, measured, this.#observer, () => {
+    const warmUp = () => measurement.warmUp(measure);
+    const outcome = await this.#observe(store, warmUp, () => {
       statsBefore = costs?.beginMeasurement() ?? store.stats();
       checked?.oracle.reset();
       return measurement.measure(measure, () => {
@@ -241,6 +241,14 @@ export class Execution {
     this.#target.exited?.throwIfAborted();
     progress.end(row);
     return row;
+  }
+
+  async #observe(store: MeasuredStore, warmUp: RunSteps["warmUp"], measure: RunSteps["measure"]) {
+    const { instrument, watch } = this.#observer;
+    if (instrument && watch)
+      return instrument.observeRun(this.#run, { store, watch, warmUp, measure });
+    await warmUp();
+    return measure();
   }
 
   #beginCosts(store: MeasuredStore): EngineCosts | undefined {

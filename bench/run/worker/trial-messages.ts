@@ -3,7 +3,6 @@
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
-import type { RunFindings } from "../../addons/explain/run-explainer.ts";
 import type { Step } from "../../measure/pacer.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/record/watch.ts";
@@ -59,7 +58,7 @@ export type RunNote =
   | { readonly kind: "leftOut"; readonly line: string }
   | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
-  | { readonly kind: "findings"; readonly findings: RunFindings }
+  | { readonly kind: "findings"; readonly findings: unknown }
   | { readonly kind: "crash"; readonly verdicts: readonly CrashVerdict[] }
   | { readonly kind: "steps"; readonly limit: StepLimit | undefined }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };

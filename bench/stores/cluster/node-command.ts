@@ -7,14 +7,6 @@ const IS_SOURCE = import.meta.url.endsWith(".ts");
 const ENTRY = fileURLToPath(
   new URL(IS_SOURCE ? "../../cli/node-main.ts" : "../../cli/node-main.js", import.meta.url),
 );
-const PROFILED_ENTRY = fileURLToPath(
-  new URL(
-    IS_SOURCE
-      ? "../../addons/explain/profiled-node-main.ts"
-      : "../../addons/explain/profiled-node-main.js",
-    import.meta.url,
-  ),
-);
 const METERED_ENTRY = fileURLToPath(
   new URL(
     IS_SOURCE ? "../../cli/metered-node-main.ts" : "../../cli/metered-node-main.js",
@@ -39,13 +31,12 @@ export function buildNodeCommand(
   return [...program, "node", "--config", settingsFile, "--json"];
 }
 
-/** Changes the command of a node so that its parent can profile it over an IPC channel. */
-export function toProfiledCommand(command: readonly string[], hasInlining: boolean): string[] {
-  const flags = hasInlining ? [] : ["--no-turbo-inlining", "--no-maglev-inlining"];
-  return command.flatMap((word) => (word === ENTRY ? [...flags, PROFILED_ENTRY] : word));
+/** Changes the command of a node so that it starts another program, after any flags of Node. */
+export function replaceNodeEntry(command: readonly string[], entry: readonly string[]): string[] {
+  return command.flatMap((word) => (word === ENTRY ? entry : word));
 }
 
 /** Changes the command of a node so that its parent can meter and slow it over an IPC channel. */
 export function toMeteredCommand(command: readonly string[]): string[] {
-  return command.map((word) => (word === ENTRY ? METERED_ENTRY : word));
+  return replaceNodeEntry(command, [METERED_ENTRY]);
 }

@@ -5,26 +5,19 @@ import path from "node:path";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
 import type { GateExplanation } from "../../../../reports/model/commands/gate.ts";
 import { FLAME_GRAPH_FILE } from "../../../cli/command-paths.ts";
+import type { RegressionOptions } from "../../../cli/commands/gate/ab.ts";
 import { appendSummary, type OutputFlags } from "../../../cli/commands/gate/flags.ts";
-import type { ProgressDisplay } from "../../../cli/terminal/progress-display.ts";
+import type { CliContext } from "../../../cli/context.ts";
 import type { GateEvaluation } from "../../../methods/gate/verdict/evaluation.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { redactDocument } from "../../../system/redaction.ts";
-import { type ExplanationOptions, explainVersions } from "./explanation.ts";
-import { formatExplanationMarkdown } from "./format.ts";
+import { explainVersions } from "./explanation.ts";
+import { formatExplanationMarkdown, formatExplanationText } from "./format.ts";
 import type { SampleSet } from "./suspects.ts";
 
-interface ExplainOptions {
-  /** Undefined if base has none of the engines. */
-  readonly versions: ExplanationOptions["versions"] | undefined;
-  readonly display: ProgressDisplay;
-  readonly signal: AbortSignal;
-}
-
-/** Never rejects. Without a regression, all stores and benchmarks are compared. */
 export async function explainEvaluation(
   { metrics }: GateEvaluation,
-  { versions, display, signal }: ExplainOptions,
+  { versions, display, signal }: RegressionOptions,
 ): Promise<GateExplanation> {
   if (versions === undefined) return createUnprofiled("The base version has none of the engines.");
   const regressed = metrics.filter(({ verdict }) => verdict === "regressed");
@@ -70,7 +63,12 @@ async function writeFlameGraph(sets: readonly SampleSet[]): Promise<void> {
   if (output) fs.appendFileSync(output, `flame-graph=${path.resolve(FLAME_GRAPH_FILE)}\n`);
 }
 
-export function appendExplanationSummary(explanation: GateExplanation, flags: OutputFlags): void {
+export function printExplanation(
+  context: CliContext,
+  explanation: GateExplanation,
+  flags: OutputFlags,
+): void {
+  if (!flags.json) context.out(formatExplanationText(explanation));
   const { GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name, GITHUB_RUN_ID: run } = process.env;
   const url = server && name && run ? `${server}/${name}/actions/runs/${run}#artifacts` : undefined;
   appendSummary(flags, formatExplanationMarkdown(redactDocument(explanation), url));

@@ -13,8 +13,8 @@ import { formatDuration } from "../../../../reports/format.ts";
 import type { GateExplanation, GateSuspect } from "../../../../reports/model/commands/gate.ts";
 import { systemTimer } from "../../../measure/time/timer.ts";
 import { addTimeLimit } from "../../../methods/gate/alternation/shared-core.ts";
-import type { Side } from "../../../methods/gate/round.ts";
-import { type ProfiledVersion, ProfileSampler } from "./profile-sampler.ts";
+import type { VersionCommands } from "../../../methods/gate/prepare-ab-test.ts";
+import { ProfileSampler } from "./profile-sampler.ts";
 import {
   type Findings,
   findSuspects,
@@ -34,8 +34,8 @@ const ALPHA = 0.005;
 const SUSPECTS_MAX = 3;
 const TIME_LIMIT_MS = 10 * 60_000;
 
-export interface ExplanationOptions {
-  readonly versions: Readonly<Record<Side, ProfiledVersion>>;
+interface ExplanationOptions {
+  readonly versions: VersionCommands;
   /** The stores and benchmarks that regressed, as in `MetricRuns.of`; the default is all. */
   readonly subjects?: ReadonlySet<string> | undefined;
   /** Whether a regression is already proven, which allows step 3. */

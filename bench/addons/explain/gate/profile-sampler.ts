@@ -5,14 +5,13 @@ import path from "node:path";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import type { Explanation, Profile } from "../../../../reports/model/explanation.ts";
 import type { Result } from "../../../../reports/model/result.ts";
+import type { VersionCommands } from "../../../methods/gate/prepare-ab-test.ts";
 import type { Side } from "../../../methods/gate/round.ts";
-import { type MeasuredRunOptions, runVersion } from "../../../methods/gate/versions.ts";
+import { runVersion } from "../../../methods/gate/versions.ts";
 import type { Sample, SampleSet } from "./suspects.ts";
 
-export type ProfiledVersion = Pick<MeasuredRunOptions, "dir" | "program" | "args" | "env">;
-
 interface SamplerOptions {
-  readonly versions: Readonly<Record<Side, ProfiledVersion>>;
+  readonly versions: VersionCommands;
   readonly hasInlining: boolean;
   /** The stores and benchmarks to keep, named as in `MetricRuns.of`; undefined keeps all. */
   readonly subjects: ReadonlySet<string> | undefined;

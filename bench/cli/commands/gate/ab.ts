@@ -3,15 +3,15 @@
 
 import { Command } from "commander";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
-import type { GateAbDocument, GateExplanation } from "../../../../reports/model/commands/gate.ts";
-import {
-  appendExplanationSummary,
-  explainEvaluation,
-} from "../../../addons/explain/gate/ab-explanation.ts";
-import { formatExplanationText } from "../../../addons/explain/gate/format.ts";
+import type { GateExplanation } from "../../../../reports/model/commands/gate.ts";
+import { findHook, requireHook } from "../../../addon-hooks.ts";
 import { runAbTest } from "../../../methods/gate/ab-test.ts";
 import { findBaseVersion } from "../../../methods/gate/checkout/base-version.ts";
-import { type Benchmark, prepareAbTest } from "../../../methods/gate/prepare-ab-test.ts";
+import {
+  type Benchmark,
+  prepareAbTest,
+  type VersionCommands,
+} from "../../../methods/gate/prepare-ab-test.ts";
 import {
   type AbTestOptions,
   EXTRA_RUNS_FACTOR,
@@ -74,6 +74,20 @@ interface AbFlags extends RulesFlags, OutputFlags {
   readonly headEnv: string[];
 }
 
+/** Profiles both versions, to find the cause of a regression. The verdict never depends on it. */
+export interface RegressionExplainer {
+  /** Never rejects. Without a regression, all stores and benchmarks are compared. */
+  explainEvaluation(found: GateEvaluation, options: RegressionOptions): Promise<GateExplanation>;
+  printExplanation(context: GateContext, explanation: GateExplanation, flags: OutputFlags): void;
+}
+
+export interface RegressionOptions {
+  /** Undefined if base has none of the engines. */
+  readonly versions: VersionCommands | undefined;
+  readonly display: ProgressDisplay;
+  readonly signal: AbortSignal;
+}
+
 export function createGateAbCommand(context: GateContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
@@ -121,6 +135,7 @@ export function createGateAbCommand(context: GateContext, done: (exit: Exit) => 
       const benchmark = context.source?.parseBenchmark(flags, given) ?? {
         args: await resolveMeasuredArgs(context, given),
       };
+      if (flags.explain) await requireHook("regressionExplainer", "--explain");
       if (flags.bisect) checkBisectBase(flags.base);
       checkFailOn(flags);
       const testFlags = parseAbTestFlags(context, flags);
@@ -212,35 +227,20 @@ async function compareVersions(
     (each) => each.verdict === "regressed" && !each.head.wrongWork,
   );
   const isExplained = flags.explain ?? (isSlower && !flags.bisect);
-  const explain =
-    isExplained && "args" in benchmark
-      ? () => explainEvaluation(found, { versions: profiled, display, signal: display.signal })
-      : undefined;
-  const exit = await report(context, evaluation, flags, { base: baseVersion, explain });
+  const explainer =
+    isExplained && "args" in benchmark ? await findHook("regressionExplainer") : undefined;
+  const options = { versions: profiled, display, signal: display.signal };
+  const explain = () => explainer?.explainEvaluation(found, options);
+  // The verdict precedes the slow explanation, unless both belong to one JSON document.
+  const included = flags.json && (await explain());
+  const extras = { base: baseVersion, ...(included && { explanation: included }) };
+  const exit = reportGateEvaluation(context, evaluation, flags, extras);
+  const explanation = included ?? (await explain());
+  if (explanation !== undefined) explainer?.printExplanation(context, explanation, flags);
   if (!flags.bisect) return exit;
   const outcome = evaluateCommit(evaluation, flags.metrics !== undefined);
   context.warn(`bisect: this commit is ${outcome.reason}`);
   return outcome.exit;
-}
-
-interface ReportOptions extends Pick<GateAbDocument, "base"> {
-  readonly explain: (() => Promise<GateExplanation>) | undefined;
-}
-
-/** Reports the verdict before the slow explanation, unless both belong to one JSON document. */
-async function report(
-  context: GateContext,
-  evaluation: GateEvaluation,
-  flags: AbFlags,
-  { base, explain }: ReportOptions,
-): Promise<Exit> {
-  const included = flags.json && explain && { explanation: await explain() };
-  const exit = reportGateEvaluation(context, evaluation, flags, { base, ...included });
-  const explanation = included?.explanation ?? (await explain?.());
-  if (explanation === undefined) return exit;
-  if (!flags.json) context.out(formatExplanationText(explanation));
-  appendExplanationSummary(explanation, flags);
-  return exit;
 }
 
 function parseAbTestFlags(context: GateContext, flags: AbFlags) {

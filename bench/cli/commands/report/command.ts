@@ -11,8 +11,8 @@ import { resultJsonSchema, writeReport } from "../../../../reports/index.ts";
 import type { FaultResult } from "../../../../reports/model/commands/fault-result.ts";
 import type { ReportDocument } from "../../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../../reports/model/result.ts";
-import { listSharedPaths } from "../../../../reports/redaction/redactor.ts";
 import { parseDocument } from "../../../../reports/stored/read.ts";
+import { findHook, requireHook } from "../../../addon-hooks.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { checkFolder, chooseReportFolder, resolveResultFile } from "../../../system/folders.ts";
@@ -20,7 +20,7 @@ import { readInput, readResultInput } from "../../../system/input/input-file.ts"
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
 import { isSameFile } from "../../../system/output/outputs.ts";
 import { listDerivedEntries, PAGE_ENTRY } from "../../../system/output/report-entries.ts";
-import { createLocalRedactor, redactDocument, shareResult } from "../../../system/redaction.ts";
+import { redactDocument, shareResult } from "../../../system/redaction.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import type { CliContext } from "../../context.ts";
@@ -175,8 +175,8 @@ function warnIfUnredacted({ warn }: CliContext, file: string, document: Result |
  */
 async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
   if (documents.every((item) => item.kind === "faults" || !item.claims)) return documents;
-  const { updateClaims } = await import("../../../addons/claims/reevaluate.ts");
-  return documents.map((item) => (item.kind === "faults" ? item : updateClaims(item)));
+  const reader = await findHook("resultReader");
+  return documents.map((item) => (item.kind !== "faults" && reader?.updateClaims(item)) || item);
 }
 
 /**
@@ -187,25 +187,12 @@ async function withClaims(
   documents: readonly (Result | FaultResult)[],
   file: string,
 ): Promise<Result[]> {
-  const { evaluateClaimsAgainstRows } = await import("../../../addons/claims/experiment-claims.ts");
-  const { withFileContext } = await import("../../../spec/experiment-input.ts");
-  const text = readInput(file);
-  return withFileContext(file, () =>
-    documents.map((document) => {
-      if (document.kind === "faults")
-        throw new UsageError(
-          "--claims is not supported for results of --suite faults, which have no metrics",
-        );
-      // A claim may name an engine by its path, of which a redacted result has only a part.
-      const options = {
-        others: listSharedPaths(document),
-        mapSecret: (value: string | number) => value,
-      };
-      const isRedacted = shareResult(document) === document;
-      const named = isRedacted ? createLocalRedactor(text, options)(text) : text;
-      return { ...document, claims: evaluateClaimsAgainstRows(named, document) };
-    }),
-  );
+  const results = documents.filter((document) => document.kind !== "faults");
+  if (results.length < documents.length)
+    throw new UsageError(
+      "--claims is not supported for results of --suite faults, which have no metrics",
+    );
+  return (await requireHook("claims", "--claims")).evaluateClaimsFile(file, results);
 }
 
 /**

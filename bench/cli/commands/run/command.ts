@@ -5,14 +5,7 @@ import path from "node:path";
 import { Command } from "commander";
 import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { parseShard } from "../../../addons/shards/blocks.ts";
-import {
-  checkShardFlags,
-  printMissingShards,
-  printShard,
-  type ShardFlags,
-} from "../../../addons/shards/flags.ts";
+import { requireHook } from "../../../addon-hooks.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import {
@@ -26,7 +19,6 @@ import {
   type ExperimentDetails,
   type ExperimentOptions,
   prepareExperiment,
-  prepareMerge,
 } from "../../../methods/experiment/method.ts";
 import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
@@ -37,7 +29,7 @@ import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
 import { findDefaultCosts } from "../../../run/journal/resume.ts";
 import { checkRepeatFolder, readSavedResult } from "../../../run/journal/row-origins.ts";
-import { type Outcome, removeEarlierVerdicts } from "../../../run/lifecycle.ts";
+import { removeEarlierVerdicts } from "../../../run/lifecycle.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
   findPresetPath,
@@ -56,7 +48,7 @@ import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, collect, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
-import { runMeasuringCommand } from "../../terminal/measuring.ts";
+import { type MeasuringCommand, runMeasuringCommand } from "../../terminal/measuring.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
 import { suggestAfterComparison, suggestReportStep } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
@@ -85,7 +77,12 @@ Shards under Slurm, Kubernetes, SSH or in CI: docs/guides/many-machines.md.`;
 const AS_IN_FILE = { defaultDescription: "as set in the file" };
 const FIELDS = new SpecFields("run", [], { repeat: AS_IN_FILE, "cluster.costs": AS_IN_FILE });
 
-interface RunFlags extends LoadFlags, ShardFlags {
+export interface RunFlags extends LoadFlags {
+  readonly out?: string;
+  readonly dryRun?: true;
+  readonly json?: true;
+  readonly shard?: string;
+  readonly merge?: readonly string[];
   readonly verbose?: true;
   readonly repeat?: string;
   readonly costs?: string;
@@ -100,6 +97,25 @@ interface RunFlags extends LoadFlags, ShardFlags {
   readonly withCode?: true;
   readonly store?: string;
   readonly supply?: readonly string[];
+}
+
+/** How `run` measures an experiment and presents the outcome, which an add-on may change. */
+export interface ExperimentCommand
+  extends Pick<
+    MeasuringCommand<ExperimentDetails>,
+    "findEngine" | "suggest" | "print" | "omitsNotes"
+  > {
+  readonly prepare: typeof prepareExperiment;
+}
+
+export interface RunCommandAdapter {
+  /** Throws UsageError if the flags conflict. */
+  adaptRunCommand(
+    whole: ExperimentCommand,
+    context: CliContext,
+    file: string,
+    flags: RunFlags,
+  ): ExperimentCommand;
 }
 
 export function createRunCommand(
@@ -171,7 +187,7 @@ async function dispatch(
     throw new UsageError(`run requires a file, or one of the presets: ${presets}${order}`);
   }
   if (file === PUBLISHED_PRESETS_DIR && !fs.existsSync(file)) {
-    checkShardFlags(flags, "all published presets");
+    refuseShards(flags, "all published presets");
     if (flags.costs !== undefined)
       throw new UsageError("the published presets set their own costs; remove --costs");
     return runPublished(context, flags, command);
@@ -195,7 +211,7 @@ async function dispatch(
   }
   const saved =
     earlier === undefined ? SavedCommand.read(findPresetPath(file) ?? file, command) : undefined;
-  checkShardFlags(flags, saved && "a saved command");
+  if (saved !== undefined) refuseShards(flags, "a saved command");
   return saved ?? run(context, file, { ...flags, out }, command, earlier);
 }
 
@@ -213,7 +229,7 @@ function prepareRerun(context: CliContext, file: string, flags: RunFlags) {
   if (earlier === undefined && supply.length > 0)
     throw new UsageError(`--supply is for rerunning a result; write the value into ${file}`);
   if (earlier === undefined) return undefined;
-  checkShardFlags(flags, "a result");
+  refuseShards(flags, "a result");
   const out = chooseOutFolder(flags);
   if (flags.dryRun !== true && !isCommandResult(earlier)) checkRepeatFolder(out, earlier);
   const complete = supplyMissing(file, earlier, supply);
@@ -247,10 +263,11 @@ async function run(
   earlier?: EarlierResult,
 ): Promise<Exit> {
   const out = chooseOutFolder(flags);
-  const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
+  const { prepare, print, ...presented } = await createExperimentCommand(context, file, command);
   const experiment = await loadExperiment(file, { ...flags, out }, earlier);
   const histories = flags.histories === true ? new RunHistories(out) : undefined;
   return runMeasuringCommand({ ...context, ...(earlier && { earlier }) }, command, {
+    ...presented,
     out,
     printsReportPath: true,
     resumeArgs: listResumeArgs(file, flags, out),
@@ -260,7 +277,6 @@ async function run(
         title: path.basename(file, path.extname(file)),
         dir: flags.dir,
         keep: flags.keep,
-        shard,
         allowCommands: flags.allowCommands,
         withCode: flags.withCode ?? shouldKeepCode(session, out),
         connect: async (plan) => {
@@ -276,27 +292,46 @@ async function run(
             : recording;
         },
       };
-      return flags.merge === undefined
-        ? prepareExperiment(experiment, options, session)
-        : prepareMerge(experiment, flags.merge, options, session);
+      return prepare(experiment, options, session);
     },
-    // The merge gives the verdict on shards, which a scheduler would otherwise run again.
-    findEngine: shard ? undefined : findEngine,
-    suggest: (finished, { merged }) => {
-      if (shard !== undefined || merged?.missingBlockCount) return undefined;
-      // The command line of `run published` or of a merge does not measure one experiment again.
-      const isRepeatable = command.args[0] === file && merged === undefined;
-      return isRepeatable ? suggestAfterComparison(finished) : suggestReportStep(finished);
-    },
-    omitsNotes: shard !== undefined,
     print: (outcome) => {
-      const exit = shard
-        ? printShard(context, outcome, flags)
-        : print(context, outcome, file, flags);
+      const exit = print(outcome);
       for (const line of histories?.describe(context) ?? []) context.warn(line);
       return exit;
     },
   });
+}
+
+async function createExperimentCommand(context: CliContext, file: string, command: Command) {
+  const flags = command.opts<RunFlags>();
+  const options = { json: flags.json === true, isVerbose: flags.verbose === true };
+  const whole: ExperimentCommand = {
+    prepare: prepareExperiment,
+    findEngine: (row, { unredacted, details }) => {
+      return details.runs[unredacted.rows.indexOf(row)]?.engine ?? row.engine;
+    },
+    // The command line of `run published` does not measure one experiment again.
+    suggest: (finished) => {
+      return (command.args[0] === file ? suggestAfterComparison : suggestReportStep)(finished);
+    },
+    print: (outcome) => {
+      return printResult(context, outcome, { ...options, advice: listRunAdvice(outcome.result) });
+    },
+  };
+  const flag = findShardFlag(flags);
+  if (flag === undefined) return whole;
+  return (await requireHook("shardFlags", flag)).adaptRunCommand(whole, context, file, flags);
+}
+
+function findShardFlag({ shard, merge }: RunFlags): string | undefined {
+  if (merge !== undefined) return "--merge";
+  return shard === undefined ? undefined : "--shard";
+}
+
+function refuseShards(flags: RunFlags, given: string): void {
+  const flag = findShardFlag(flags);
+  if (flag === undefined) return;
+  throw new UsageError(`${flag} requires an experiment file or one preset, not ${given}`);
 }
 
 /** Reads the experiment of a file or a result, and applies the flags that override it. */
@@ -324,26 +359,6 @@ async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierRes
   return experiment;
 }
 
-function findEngine(row: Row, { unredacted, details }: Outcome<ExperimentDetails>): string {
-  return details.runs[unredacted.rows.indexOf(row)]?.engine ?? row.engine;
-}
-
-function print(
-  context: CliContext,
-  outcome: Outcome<ExperimentDetails>,
-  file: string,
-  flags: RunFlags,
-): Exit {
-  const { result, details } = outcome;
-  const { merged } = details;
-  const options = { json: flags.json === true, isVerbose: flags.verbose === true };
-  const exit = printResult(context, outcome, { ...options, advice: listRunAdvice(result) });
-  if (merged === undefined || merged.missingBlockCount === 0) return exit;
-  const allowed = merged.hasCommands ? ["--allow-commands"] : [];
-  printMissingShards(context, merged, [...listPlanArgs(file, flags), ...allowed]);
-  return exit;
-}
-
 /** Whether the result that this command resumes has code, which its successor must embed too. */
 function shouldKeepCode({ warn }: Session, out: string): boolean {
   const saved = readSavedResult(out);
@@ -355,12 +370,6 @@ function shouldKeepCode({ warn }: Session, out: string): boolean {
       "to keep it, add --with-code, which also lets publish show it",
   );
   return false;
-}
-
-/** Returns the arguments that determine the plan, which all shards and their merge share. */
-function listPlanArgs(file: string, { repeat, costs }: RunFlags): string[] {
-  const costArgs = costs === undefined ? [] : ["--costs", costs];
-  return ["run", file, ...(repeat === undefined ? [] : ["--repeat", repeat]), ...costArgs];
 }
 
 /** Serves the live page until the benchmark ends, and returns an executor that updates it. */

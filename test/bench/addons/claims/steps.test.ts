@@ -6,8 +6,8 @@ import {
   checkClaims,
   evaluateClaimsAgainstRows,
   evaluateExperimentClaims,
-  listClaimWarnings,
 } from "../../../../bench/addons/claims/experiment-claims.ts";
+import { listGateWarnings } from "../../../../bench/methods/experiment/steps.ts";
 import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeStepResult, makeStepRows } from "../../../reports/step-fixture.ts";
@@ -91,7 +91,7 @@ test("a claim about a step that exists but was never chosen is undecided", async
 
 test("a misspelt step in the gate list gets a warning before the runs", async () => {
   const plan = await planShop("gate: [steps.checkout.p99, steps.chekout.p50]");
-  expect(listClaimWarnings(...plan)).toEqual([
+  expect(listGateWarnings(...plan)).toEqual([
     'the gate will reject "steps.chekout.p50": unknown step "chekout"; did you mean "checkout"?',
   ]);
 });
