@@ -39,6 +39,13 @@ describe("checkText", () => {
     expect(check(`fine\n${line}\nfine\n`)).toContain("a.md:2");
   });
 
+  test("the harness may not compare the name of a target, but reports may", () => {
+    const text = 'run.target !== "sim";\ntargets.includes("sim");\ntypeof target === "string";\n';
+    const locations = listProblemLocations(checkText("bench/a.ts", text));
+    expect(locations).toEqual(["bench/a.ts:1", "bench/a.ts:2"]);
+    expect(checkText("reports/a.ts", text)).toEqual([]);
+  });
+
   test("Go files may be indented with tabs, but may not have trailing tabs", () => {
     expect(listProblemLocations(checkText("a/main.go", "\treturn\n"))).toEqual([]);
     expect(listProblemLocations(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);

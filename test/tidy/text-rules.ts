@@ -44,6 +44,12 @@ const LINE_RULES: readonly LineRule[] = [
     message: "URL in the lock file; run npm with omit-lockfile-registry-resolved=true",
   },
   {
+    pattern: /(?<!typeof )\btarget\)? [=!]== "|\btargets\.includes\("/,
+    message: "comparison with the name of a target; ask a question of bench/targets.ts",
+    // Reports and publishing read stored rows, whose target is data.
+    except: /^(?!bench\/)|^bench\/addons\/publish\//,
+  },
+  {
     pattern: /\b(?:earl(?:y|ier)|old(?:er)?|former) releases?\b/i,
     message: "a rule for old results; put it into reports/stored/upgrade.ts",
     only: /^reports\/(?:analysis|files|page|text)\//,

@@ -39,7 +39,7 @@ export function openServers(
  * own namespace for the records. Rejects with UsageError, or with StoreError if a server is
  * unreachable or does not support the consistency levels.
  */
-export async function connectServers(
+async function connectServers(
   context: WarningSink,
   { servers, run: { durability } }: ServerRequest,
   started: StartedServers,

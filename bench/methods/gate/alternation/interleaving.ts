@@ -4,6 +4,7 @@
 
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import type { SliceRequest } from "../../../system/gate-link.ts";
+import { isEmbedded } from "../../../targets.ts";
 import type { Side } from "../round.ts";
 import { type MeasuredRunOptions, runVersion } from "../versions.ts";
 import { SliceArbiter } from "./slice-arbiter.ts";
@@ -54,6 +55,6 @@ export function suitsSlices(row: Row): boolean {
 function isBoundByProcessor(row: Row): boolean {
   const { target = "engine", cluster, loop, durability, cores } = row;
   const isBuffered = durability === "memory" || durability === "os";
-  const isEngine = target === "engine" && cluster === undefined;
+  const isEngine = isEmbedded(target) && cluster === undefined;
   return isEngine && loop.kind === "closed" && isBuffered && (cores ?? 1) === 1;
 }

@@ -2,10 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import {
-  clearServers,
-  connectServers,
-} from "../../../../../bench/addons/databases/choose-servers.ts";
+import { clearServers, openServers } from "../../../../../bench/addons/databases/choose-servers.ts";
 import {
   sendRedisCommand,
   startLocalRedis,
@@ -17,6 +14,7 @@ import type { CliContext } from "../../../../../bench/cli/context.ts";
 import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
 import { buildChoice } from "../../../../../bench/methods/choose/choice/choice.ts";
 import { SideBySide } from "../../../../../bench/methods/choose/race/trials.ts";
+import type { Session } from "../../../../../bench/run/benchmark.ts";
 import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
@@ -26,6 +24,14 @@ import { createHost, withFlags } from "../../../../support/side-by-side.ts";
 import { cli, inProcessCli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
+
+type Cleanup = () => unknown;
+
+function createSession(deferred: Cleanup[]): Session {
+  const defer = (cleanUp: Cleanup) => deferred.push(cleanUp);
+  const host = { ...context, clock: systemClock, timer: systemTimer };
+  return { ...host, fail: vi.fn(), defer } as unknown as Session;
+}
 
 test("--cold is rejected for a database server", async () => {
   const address = `redis://127.0.0.1:${await reservePort()}`;
@@ -77,8 +83,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         servers: [{ store: servers.address }],
         run: { durability: "os" },
       } as const;
-      const started = new StartedServers({ ...context, fail: vi.fn() }, dir);
-      const { found } = await connectServers(context, question, started);
+      const { found } = await openServers(createSession([]), dir)(question);
       // `SideBySide` compares stores in interleaved rounds.
       const properties = { readproportion: "50", insertproportion: "50" };
       const run = new SideBySide({
@@ -108,16 +113,16 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("a database given by name only is started, and stops with the command", async () => {
       const folder = path.join(dir, "started");
-      const deps = { ...context, clock: systemClock, timer: systemTimer, fail: vi.fn() };
-      const started = new StartedServers(deps, folder);
+      const deferred: Cleanup[] = [];
+      const findServers = openServers(createSession(deferred), folder);
       const question = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
-      const [first] = (await connectServers(deps, question, started)).found;
-      const [second] = (await connectServers(deps, question, started)).found;
+      const [first] = (await findServers(question)).found;
+      const [second] = (await findServers(question)).found;
       const address = first!.server!.store.address!;
       expect(second!.server!.store.address).toBe(address);
       const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");
       expect(await ping()).toMatch(/^\+PONG/);
-      await started.close();
+      for (const cleanUp of deferred) await cleanUp();
       expect(await ping()).toBe("");
       expect(fs.existsSync(folder)).toBe(false);
     });
