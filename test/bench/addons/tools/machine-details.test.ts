@@ -117,3 +117,10 @@ test("the programs in one output may differ in a detail, in any order", () => {
   expect(compare(read(debug, google(), debug), read(google(), debug)).differences).toEqual([]);
   expect(() => compare(read(google(), debug), read(google()))).toThrow("debug + release in base");
 });
+
+test("without the add-on, the gate refuses these runs instead of judging them as its own", () => {
+  const options = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false };
+  expect(() => evaluateRunSets(read(google()), read(google()), options)).toThrow(
+    "runs in the format google-benchmark need the add-on for other tools",
+  );
+});
