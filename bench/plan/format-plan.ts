@@ -62,21 +62,37 @@ export function formatPlanSummary(
   const hasEqualRepeats = runs.length === settings * repeats;
   const order = settings > 1 ? ", interleaved" : "";
   const times = `${hasEqualRepeats ? "each" : "up to"} ${formatCount(repeats)} times${order}`;
-  const done = runs.length - remaining.length;
   const estimate = formatRoughly(remainingMs);
   return [
     `${formatCountWithNoun(runs.length, "run")}: ` +
       `${formatCountWithNoun(settings, "configuration")}, ` +
       (repeats <= 1 ? "each once" : times) +
       (remaining.length === 0 ? "" : `; about ${estimate}`),
-    ...(done === 0
-      ? []
-      : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} already complete`]),
+    ...describeCompleted(runs.length - remaining.length),
     ...formatFactorLines(runs),
     ...leftOut.map((reason) => `skipped: ${reason}`),
     ...listMixWarnings(runs.map(({ workload }) => workload)),
     ...listHintWarnings(runs),
   ];
+}
+
+/** Says how many runs a resumed command finds in its journal, if any. */
+export function describeCompleted(count: number, runs = "them"): string[] {
+  if (count === 0) return [];
+  return [`${formatCount(count)} of ${runs} ${count === 1 ? "is" : "are"} already complete`];
+}
+
+/** Numbers the steps of a plan, and only counts those beyond the first `shownMax`. */
+export function formatSteps<Step>(
+  steps: readonly Step[],
+  shownMax: number,
+  format: (step: Step) => string,
+): string[] {
+  const shown = steps.slice(0, shownMax).map((step, i) => {
+    return `${String(i + 1).padStart(4)}  ${format(step)}`;
+  });
+  const more = steps.length - shown.length;
+  return more > 0 ? [...shown, `      and ${formatCount(more)} more`] : shown;
 }
 
 /** Warns about the settings that need stand-ins, of which there are none without hints. */
@@ -92,20 +108,16 @@ function listHintWarnings(runs: readonly ExperimentRun[]): string[] {
 
 /** Lists the title, and every run in order. */
 export function formatPlanDetails(plan: ExperimentPlan, title?: string): string[] {
-  const shown = plan.runs.slice(0, RUNS_SHOWN).map((run, i) => {
-    const { factors, repeat } = run;
-    const text = formatFactors(factors);
-    return `${String(i + 1).padStart(4)}  ${text === "" ? "" : `${text}, `}run ${repeat}`;
+  const runs = formatSteps(plan.runs, RUNS_SHOWN, ({ factors, repeat }) => {
+    return [formatFactors(factors), `run ${repeat}`].filter(Boolean).join(", ");
   });
-  const more = plan.runs.length - shown.length;
-  const rest = more > 0 ? [`      and ${formatCount(more)} more`] : [];
   const titleLines = title === undefined ? [] : [`title: ${toSingleLine(title)}`];
   const commands = listFaultCommands(plan.runs).map(({ when, args }) => {
     return `  ${when}: ${formatCommand(args)}`;
   });
   const commandSection =
     commands.length === 0 ? [] : ["", "commands (require --allow-commands):", ...commands];
-  return [...titleLines, "", ...shown, ...rest, ...commandSection];
+  return [...titleLines, "", ...runs, ...commandSection];
 }
 
 interface TimedCommand {

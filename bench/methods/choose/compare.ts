@@ -5,13 +5,12 @@
 import { formatMegabytes } from "../../../engines/quantity.ts";
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../reports/text/choice/growth.ts";
-import { describeNotMeasured } from "../../../reports/text/choice/sentences.ts";
 import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, PreparedQuestion } from "./answers.ts";
 import { buildChoice, toCurvePoints } from "./choice/choice.ts";
-import { type EngineRecord, listRemaining } from "./engine-record.ts";
+import { hasEveryEngineFailed, listRemaining, listUnmeasuredEngines } from "./engine-record.ts";
 import { listTrialRows, measureGrowth } from "./growth.ts";
 import { getFixedRate, type QuestionSettings } from "./questions/questions.ts";
 import type { ChooseSpec } from "./questions/spec.ts";
@@ -24,7 +23,7 @@ import {
 import { raceEngines } from "./race/race.ts";
 import { ROUNDS_MIN } from "./race/rounds.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
-import { CURVE_CUT, GROWTH_CUT, listOmissions, listSustainedCuts } from "./time/format-timing.ts";
+import { CURVE_CUT, GROWTH_CUT, listOmissions, listStageCuts } from "./time/format-timing.ts";
 import {
   ANSWER_ROUNDS_MIN,
   countOpenStores,
@@ -37,16 +36,6 @@ import {
 
 type Options = Omit<SideBySideOptions, "dir">;
 
-async function withDataDir<T>(question: QuestionSettings, use: (dir: string) => Promise<T>) {
-  using dataDir = new DataDir(question.dataParent);
-  return await use(dataDir.path);
-}
-
-/** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
-export function answerByComparing(question: PreparedQuestion, options: Options) {
-  return withDataDir(question, (dir) => measureAnswer(question, { ...options, dir }));
-}
-
 /** Measures the smaller store, which no part of the answer depends on. */
 export async function addGrowth(
   answered: MeasuredAnswer,
@@ -57,9 +46,8 @@ export async function addGrowth(
   const deadline = options.deadline?.startPart();
   const shape = chooseShortestShape(asked.traffic.isWriting);
   const full = { dataBytes: asked.dataBytes, rows: choice.rows, trialRows };
-  const growth = await withDataDir(asked, (dir) => {
-    return measureGrowth({ ...options, dir, deadline, shape }, full);
-  });
+  using dataDir = new DataDir(asked.dataParent);
+  const growth = await measureGrowth({ ...options, dir: dataDir.path, deadline, shape }, full);
   if (deadline?.hasCut)
     return { ...answered, cuts: { ...cuts, clauses: [...cuts.clauses, GROWTH_CUT] } };
   return { ...answered, choice: { ...choice, ...(growth && { growth }) } };
@@ -70,10 +58,13 @@ interface MeasuredAnswer extends AnsweredQuestion {
   readonly trialRows: readonly ChoiceRow[];
 }
 
-async function measureAnswer(
+/** Resolves to undefined if an interrupt or the deadline came before an answer was possible. */
+export async function answerByComparing(
   question: PreparedQuestion,
-  options: SideBySideOptions,
+  given: Options,
 ): Promise<MeasuredAnswer | undefined> {
+  using dataDir = new DataDir(question.dataParent);
+  const options = { ...given, dir: dataDir.path };
   const { seconds, requirements, leftOutShare, scratchRisk, scale, compressionRatio } = question;
   const { trialSeconds, sustainedSeconds } = divideSeconds(question, question.seconds);
   const { sustainedMs, harnessMs, curveMs, growthMs } = estimateStages(question);
@@ -116,7 +107,13 @@ async function measureAnswer(
     estimateRoundSeconds: (engines) => (engines * longestSeconds * seconds) / trialSeconds,
   });
   const { curve, isCut } = await measureOtherLimits(run, question, options);
-  const cuts = listCuts(choice, records, measured.isShortened, session.signal.aborted);
+  // What an interrupt has cut is not the deadline's doing.
+  const { aborted } = session.signal;
+  const cuts = listStageCuts(
+    { records: aborted ? [] : records, choice },
+    listUnmeasuredEngines(records),
+    [measured.isShortened && !aborted && `the trials ended after ${choice.starts} rounds`],
+  );
   const clauses = [...cuts.clauses, ...(isCut ? [CURVE_CUT] : []), ...listOmissions(question)];
   const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
   const scaled = scale && {
@@ -127,28 +124,10 @@ async function measureAnswer(
     asked: question,
     choice: { ...choice, ...points, compressionRatio, ...scaled },
     rows: listResultRows(records, [workload]),
-    isAllFailed: records.every(({ failure, notMeasured }) => failure !== undefined && !notMeasured),
-    cuts: { ...cuts, clauses },
+    isAllFailed: hasEveryEngineFailed(records),
+    cuts: { clauses, isIncomplete: cuts.isIncomplete || choice.starts < ROUNDS_MIN },
     trialRows: listTrialRows(records, workload),
   };
-}
-
-/** Lists what the deadline has cut from the comparison itself. */
-function listCuts(
-  { starts: trials, rows }: Choice,
-  records: readonly EngineRecord[],
-  isShortened: boolean,
-  isInterrupted: boolean,
-): Cuts {
-  const missing = records.flatMap(({ engine, notMeasured }) => (notMeasured ? engine.name : []));
-  const sustained = listSustainedCuts(isInterrupted ? [] : records, rows);
-  const clauses = [
-    ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
-    ...(isShortened && !isInterrupted ? [`the trials ended after ${trials} rounds`] : []),
-    ...sustained.clauses,
-  ];
-  const isIncomplete = missing.length > 0 || trials < ROUNDS_MIN || sustained.isIncomplete;
-  return { clauses, isIncomplete };
 }
 
 /** `isCut` is whether the deadline came before every memory limit was measured. */
@@ -178,10 +157,9 @@ export async function checkMemoryBounds(
 ): Promise<void> {
   const { bounds, workload, scale } = question;
   if (bounds.length === 0) return;
-  const harness = await withDataDir(question, (dir) => {
-    const shape = chooseShortestShape(false);
-    return measureHarness({ ...options, engines: [], dir, shape });
-  });
+  using dataDir = new DataDir(question.dataParent);
+  const shape = chooseShortestShape(false);
+  const harness = await measureHarness({ ...options, engines: [], dir: dataDir.path, shape });
   const harnessBytes = harness?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
   const isCacheProportional = (cache ?? cacheBytes) === undefined;
   const engines = countOpenStores(question);

@@ -50,3 +50,12 @@ export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] 
 export function getRound({ rows }: TrialSample): number {
   return rows.values().next().value?.run ?? 0;
 }
+
+/** Returns the names of the engines whose load the deadline has stopped. */
+export function listUnmeasuredEngines(records: readonly EngineRecord[]): string[] {
+  return records.flatMap(({ engine, notMeasured }) => (notMeasured ? engine.name : []));
+}
+
+export function hasEveryEngineFailed(records: readonly EngineRecord[]): boolean {
+  return records.every(({ failure, notMeasured }) => failure !== undefined && !notMeasured);
+}

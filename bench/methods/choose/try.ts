@@ -6,17 +6,17 @@ import { getDeclaredProfiles, mergeSettings } from "../../../engines/declaration
 import type { EngineModule, EngineOptions, EngineProfile } from "../../../engines/engine.ts";
 import { joinWithConjunction } from "../../../reports/format.ts";
 import type { SkippedProfile } from "../../../reports/model/commands/choose.ts";
-import { describeNotMeasured } from "../../../reports/text/choice/sentences.ts";
 import type { KeptStores } from "../../run/stores/kept-stores.ts";
 import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { AnsweredQuestion, Cuts, OwnedProfile, PreparedQuestion } from "./answers.ts";
+import { hasEveryEngineFailed, listUnmeasuredEngines } from "./engine-record.ts";
 import type { ComparedEngine } from "./questions/experiment.ts";
 import { assignKeptStores } from "./questions/kept-engines.ts";
 import type { ChooseSpec } from "./questions/spec.ts";
 import { listResultRows, SideBySide, type SideBySideOptions } from "./race/trials.ts";
-import { listSustainedCuts } from "./time/format-timing.ts";
+import { listStageCuts } from "./time/format-timing.ts";
 import { ScreeningBudget } from "./time/screening-budget.ts";
 import { chooseScreeningShape, divideSeconds, estimateStages, isTunedRace } from "./time/timing.ts";
 import { createSkipRule } from "./tuning/skipped-profiles.ts";
@@ -190,20 +190,17 @@ function toRaceAnswer(asked: PreparedQuestion, race?: TunedRace): AnsweredQuesti
   if (race === undefined) return undefined;
   const { choice, records, untuned, isShortened } = race;
   const { compressionRatio, scale } = asked;
-  const missing = records.flatMap(({ engine, notMeasured }) => (notMeasured ? engine.name : []));
-  const sustained = listSustainedCuts(records, choice.rows);
-  const clauses = [
-    ...(untuned.length === 0 ? [] : [`${joinWithConjunction(untuned)} could not be tuned`]),
-    ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
-    ...(isShortened ? [`the comparison got only ${choice.starts} trials`] : []),
-    ...sustained.clauses,
-  ];
+  const notTuned =
+    untuned.length === 0 ? [] : [`${joinWithConjunction(untuned)} could not be tuned`];
+  const { clauses, isIncomplete } = listStageCuts(race, listUnmeasuredEngines(records), [
+    isShortened && `the comparison got only ${choice.starts} trials`,
+  ]);
   return {
     asked,
     choice: { ...choice, compressionRatio, ...(scale && { scale }) },
     rows: listResultRows(records, [asked.workload.name]),
-    isAllFailed: records.every(({ failure, notMeasured }) => failure !== undefined && !notMeasured),
-    cuts: { clauses, isIncomplete: untuned.length + missing.length > 0 || sustained.isIncomplete },
+    isAllFailed: hasEveryEngineFailed(records),
+    cuts: { clauses: [...notTuned, ...clauses], isIncomplete: isIncomplete || untuned.length > 0 },
   };
 }
 
@@ -218,15 +215,10 @@ function toTuningAnswer(question: PreparedQuestion, tuning?: Tuning): AnsweredQu
 
 function listCuts(tuning: Tuning): Cuts {
   const { tried, proof, isProofCut = false } = tuning;
-  const missing = listNotMeasuredProfiles(tuning);
-  const { records, choice } = proof ?? tried;
-  const sustained = listSustainedCuts(records, choice.rows);
-  const clauses = [
-    ...(missing.length === 0 ? [] : [describeNotMeasured(missing)]),
-    ...(tried.isShortened ? [`the profiles got only ${tried.choice.starts} trials`] : []),
-    ...(proof?.isShortened ? [`the confirmation got only ${proof.choice.starts} trials`] : []),
-    ...(isProofCut ? ["the confirmation did not finish"] : []),
-    ...sustained.clauses,
-  ];
-  return { clauses, isIncomplete: missing.length > 0 || isProofCut || sustained.isIncomplete };
+  const cuts = listStageCuts(proof ?? tried, listNotMeasuredProfiles(tuning), [
+    tried.isShortened && `the profiles got only ${tried.choice.starts} trials`,
+    proof?.isShortened && `the confirmation got only ${proof.choice.starts} trials`,
+    isProofCut && "the confirmation did not finish",
+  ]);
+  return { ...cuts, isIncomplete: cuts.isIncomplete || isProofCut };
 }

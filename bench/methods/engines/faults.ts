@@ -162,15 +162,10 @@ export async function measureFaults(
   const skipped: FaultResult["skipped"] = [];
   const engines = await loadEngines(plan, skipped);
   for (const engine of engines.keys()) await checkSettings(engine, plan.durability, dataParent);
-  const data = new DataDir(dataParent);
-  let rows: FaultRow[];
-  try {
-    const dir = data.emptyDir("faults");
-    fs.mkdirSync(dir, { recursive: true });
-    rows = await injectFaults(context, plan, { engines, skipped, dir });
-  } finally {
-    data.close();
-  }
+  using data = new DataDir(dataParent);
+  const dir = data.emptyDir("faults");
+  fs.mkdirSync(dir, { recursive: true });
+  const rows = await injectFaults(context, plan, { engines, skipped, dir });
   checkCase(plan, rows);
   return {
     schemaVersion: 1,

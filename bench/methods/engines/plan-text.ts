@@ -1,7 +1,7 @@
 // Describes the plan of `engines`. The description is printed before measuring, and by a dry run.
 
 import { formatCount, formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
-import { formatFactors } from "../../plan/format-plan.ts";
+import { describeCompleted, formatFactors, formatSteps } from "../../plan/format-plan.ts";
 import type { ExperimentTrial } from "../../plan/plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
@@ -25,9 +25,6 @@ export async function describePlan(
   const { repeat } = configuration;
   const benchmarks = runs[0]!.sequence!.workloads;
   const times = repeat === 1 ? "once" : `${formatCount(repeat)} times, interleaved`;
-  const doneRuns = countRuns(all) - countRuns(remaining);
-  const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} already done`;
-  const hidden = all.length - TRIALS_SHOWN;
   return {
     estimatedMs,
     runs: countRuns(remaining),
@@ -36,15 +33,12 @@ export async function describePlan(
         `${formatCountWithNoun(benchmarks.length, "benchmark")} on ` +
         `${formatCountWithNoun(all.length / repeat, "store")}, ` +
         `${times}${formatEstimate(remaining, estimatedMs)}`,
-      ...(doneRuns === 0 ? [] : [done]),
+      ...describeCompleted(countRuns(all) - countRuns(remaining)),
     ],
     details: [
       `benchmarks: ${benchmarks.join(", ")}`,
       "",
-      ...all
-        .slice(0, TRIALS_SHOWN)
-        .map((trial, i) => `${String(i + 1).padStart(4)}  ${formatTrial(trial, labels)}`),
-      ...(hidden > 0 ? [`      and ${formatCount(hidden)} more`] : []),
+      ...formatSteps(all, TRIALS_SHOWN, (trial) => formatTrial(trial, labels)),
     ],
   };
 }

@@ -179,6 +179,17 @@ export function recommendQuorum(
   return { checked, best, nearTies, nearest: closest };
 }
 
+/** Returns the requirements that one row is not certain to meet. */
+export function listShortfalls(row: QuorumRow, required: QuorumRequirements): readonly Shortfall[] {
+  return recommendQuorum([row], required).checked[0]!.shortfalls;
+}
+
+/** Whether the row may meet all requirements that do not concern its speed. */
+export function mayQualifyIfFaster(checked: CheckedQuorum, required: QuorumRequirements): boolean {
+  const shortfalls = checked.shortfalls.filter((each) => !concernsSpeed(each));
+  return isUndecided({ ...checked, shortfalls }, required);
+}
+
 /** Returns the advice for the rows of an engine that failed a check. */
 export function rejectAllQuorums(
   rows: readonly QuorumRow[],

@@ -7,16 +7,16 @@
 //  4. It wins if it meets them, and fan-out `all` is slower beyond a near tie, or misses them.
 
 import type { ReadMode } from "../../../cluster/wire/message.ts";
-import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
+import { isNearTie } from "../../../reports/analysis/quorum/latency.ts";
 import { formatCount, formatNanoseconds, formatSharePercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { isSimulated } from "../../targets.ts";
-import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
+import { listShortfalls, type QuorumAdvice } from "./advice.ts";
 import { describeP99s, describeShortfalls, formatQuorumName } from "./answer/answer.ts";
 import { explainHowToSet } from "./answer/read-mode.ts";
 import type { Question } from "./questions.ts";
-import { getError, nameError } from "./single-run.ts";
+import { estimateMedian, nameError } from "./single-run.ts";
 
 export const FAN_OUT_R = { fanOut: "r", hedge: true } as const;
 
@@ -38,22 +38,16 @@ export function compareFanOuts(
   { all, r, mode }: FanOutRuns,
   question: Pick<Question, "run" | "requirements" | "repeats">,
 ): FanOutComparison {
-  const findShortfalls = (row: QuorumRow) => {
-    return recommendQuorum([row], question.requirements).checked[0]!.shortfalls;
-  };
-  const estimate = (row: QuorumRow) => {
-    return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
-  };
   const conclude = (isRecommended: boolean, text: string) => {
     return { all, r, isRecommended, text: `${text} ${describeEffects(all, r)}`.trim() };
   };
   const at = `At ${formatQuorumName(r)},`;
-  const before = estimate(all);
-  const after = estimate(r);
+  const before = estimateMedian(all, question);
+  const after = estimateMedian(r, question);
   const from = formatNanoseconds(before.value);
   const to = formatNanoseconds(after.value);
-  const missed = findShortfalls(all);
-  const shortfalls = findShortfalls(r);
+  const missed = listShortfalls(all, question.requirements);
+  const shortfalls = listShortfalls(r, question.requirements);
   const describe = (each: typeof missed) => {
     return describeShortfalls({ shortfalls: each }, question.requirements);
   };

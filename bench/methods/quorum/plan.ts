@@ -2,6 +2,7 @@
 // question is one combination of the settings that the user listed (questions.ts).
 
 import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
+import { describeCompleted } from "../../plan/format-plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { formatQuestionLabel } from "./findings.ts";
@@ -43,14 +44,13 @@ export async function describePlan(
     isShared ? ` on ${formatCountWithNoun(trials.length, "cluster")}` : "",
     repeats > 1 ? `, each measured ${repeats} times` : isShared ? "" : ", each measured once",
   ].join("");
-  const all = repeats > 1 ? "the runs" : "them";
   const time = remaining.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
   return {
     estimatedMs,
     runs: mayAddRuns || isShared ? undefined : remaining.length,
     summary: [
       `${settings}${time}${mayAddRuns ? "; more runs may follow, depending on the results" : ""}`,
-      ...(done === 0 ? [] : [`${done} of ${all} ${done === 1 ? "is" : "are"} already done`]),
+      ...describeCompleted(done, repeats > 1 ? "the runs" : "them"),
     ],
     details: [
       ...planned.flatMap((plan) => listSettings(plan, common)),

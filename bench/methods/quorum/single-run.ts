@@ -1,6 +1,10 @@
 // The error that `quorum` assumes for the single run of each setting.
 
 import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
+import {
+  computeWeightedLatencyNs,
+  type ModelledValue,
+} from "../../../reports/analysis/quorum/latency.ts";
 import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { ModelError } from "../../../reports/model/cost-profile.ts";
 import { isSimulated } from "../../targets.ts";
@@ -17,6 +21,11 @@ const GROWING_QUEUE_NS_MAX = 250e6;
 export function getError({ costProfile }: QuorumRow, { run }: Pick<Question, "run">): ModelError {
   if (!isSimulated(run)) return SINGLE_RUN_ERROR;
   return costProfile === undefined ? NO_ERROR : getModelError(costProfile);
+}
+
+/** Returns the weighted median latency of a row with its error, as `isNearTie` takes them. */
+export function estimateMedian(row: QuorumRow, question: Pick<Question, "run">): ModelledValue {
+  return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
 }
 
 export function nameError({ run, repeats }: Pick<Question, "run" | "repeats">): string {

@@ -14,9 +14,8 @@ import { digestSecret } from "../../run/journal/journal-redaction.ts";
 import type { Demand, Scheduler } from "../../run/scheduler.ts";
 import { driveTrials, type TrialRequest } from "../../run/trial-driver.ts";
 import { sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
-import { checkDataFolder } from "../../system/folders.ts";
 import { isUnplannedExit } from "../../system/store-error.ts";
-import { isSimulated, startsNodeProcesses } from "../../targets.ts";
+import { startsNodeProcesses } from "../../targets.ts";
 
 export interface SweepOutcome {
   /** For each run, by its index, the rows of those repeats that produced one. */
@@ -26,10 +25,8 @@ export interface SweepOutcome {
 }
 
 export interface SweepOptions {
-  /**
-   * The parent of the temporary data folders, already validated by the caller. Default: `results`.
-   */
-  readonly dataParent?: string;
+  /** The parent of the temporary data folders. */
+  readonly dataParent: string;
   /** The credentials for a running cluster. */
   readonly source?: LoadSource | undefined;
   readonly stage?: string;
@@ -49,7 +46,7 @@ export async function measureSweep(
   runs: readonly PlannedRun[],
   scheduler: Scheduler,
   session: Session,
-  options: SweepOptions = {},
+  options: SweepOptions,
 ): Promise<SweepOutcome> {
   if (runs.length === 0) return { rows: [] };
   return (await measureSweeps([{ runs }], scheduler, session, options))[0]!;
@@ -63,11 +60,9 @@ async function measureSweeps(
   sweeps: readonly Sweep[],
   scheduler: Scheduler,
   session: Session,
-  options: SweepOptions,
+  { dataParent, source, stage }: SweepOptions,
 ): Promise<SweepOutcome[]> {
-  const first = sweeps[0]!.runs[0]!;
-  const dataParent = options.dataParent ?? (isSimulated(first) ? "" : checkDataFolder(session));
-  const execute = createExecutor(session, { dataParent, source: options.source });
+  const execute = createExecutor(session, { dataParent, source });
   const onFailure = (error: unknown): never => {
     // The clusters that alternate with the damaged one would otherwise run to their end.
     if (isUnplannedExit(error)) session.fail(error);
@@ -78,7 +73,7 @@ async function measureSweeps(
   });
   const getRepeat = ({ planned }: TrialRequest) => planned.runs[0]!.repeat;
   const planRound = () => all.flat().sort((a, b) => getRepeat(a) - getRepeat(b));
-  const schedule = { planRound, stopsAtError: true, stage: options.stage };
+  const schedule = { planRound, stopsAtError: true, stage };
   const outcome = await driveTrials(scheduler, execute, schedule);
   return sweeps.map(({ runs }, sweep) => {
     const rows = runs.map((): Row[] => []);

@@ -27,7 +27,7 @@ export interface Comparison {
 }
 
 /** The recommendation for each workload, by workload name; empty if too little was measured. */
-export type Choices = Readonly<Record<string, Choice>>;
+type Choices = Readonly<Record<string, Choice>>;
 
 /**
  * The outcome of a comparison. Workload names and failed engines are qualified with the
@@ -36,14 +36,13 @@ export type Choices = Readonly<Record<string, Choice>>;
 export interface ComparisonOutcome extends Pick<ResultInputs, "rows" | "config"> {
   readonly choices: Choices;
   readonly failed: ResultInputs["skipped"];
+  /** The choices and rows under the plain names of their workloads. */
+  readonly answer: { readonly name: string; readonly choices: Choices; readonly rows: Row[] };
 }
 
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
   /** The approximate duration of the comparison. */
   readonly seconds: number;
-  readonly onChoices?:
-    | ((choices: Choices, comparison: string, rows: readonly Row[]) => void)
-    | undefined;
 }
 
 /** The first rounds measure for this part of the time. Later ones have fewer engines. */
@@ -75,14 +74,13 @@ export function chooseTrialTiming(
 
 export async function compareEngines(
   { settings, factors, name }: Comparison,
-  { seconds, onChoices, ...options }: CompareOptions,
+  { seconds, ...options }: CompareOptions,
 ): Promise<ComparisonOutcome> {
   const { records, choices } = await measureEngines({ ...settings, ...options }, seconds);
   const rows = listResultRows(
     records,
     settings.workloads.map((workload) => workload.name).toSorted(),
   );
-  if (Object.keys(choices).length > 0) onChoices?.(choices, name, rows);
   // A report distinguishes answers by the names of their workloads.
   const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
   return {
@@ -90,6 +88,7 @@ export async function compareEngines(
       if (name === "") return row;
       return { ...row, benchmark: qualify(row.benchmark), plainBenchmark: row.benchmark, factors };
     }),
+    answer: { name, choices, rows },
     config: describeConfig(settings, rows),
     choices: Object.fromEntries(
       Object.entries(choices).map(([workload, choice]) => [qualify(workload), choice]),

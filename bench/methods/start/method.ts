@@ -12,7 +12,7 @@ import { sum } from "../../../engines/sum.ts";
 import { hasRounds } from "../../../reports/analysis/quorum/rounds.ts";
 import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
-import type { Result, Row } from "../../../reports/model/result.ts";
+import type { Result } from "../../../reports/model/result.ts";
 import { makeResult } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -44,7 +44,6 @@ import { findInstalled, type InstalledEngines } from "../choose/questions/instal
 import { estimateRoundsMs } from "../choose/race/rounds.ts";
 import { measureSweep, requestTrials, type SweepOutcome } from "../quorum/sweep.ts";
 import {
-  type Choices,
   type Comparison,
   type ComparisonOutcome,
   chooseTrialTiming,
@@ -58,15 +57,12 @@ export interface StartOptions {
   /** The output folder, which also holds the temporary data during the run. */
   readonly out: string;
   /** Receives a result with only the grid of engines and levels, as soon as that is measured. */
-  readonly onGrid?: (result: Result) => void;
-  /**
-   * Receives the recommended engine for each workload when a comparison ends. There is one
-   * comparison per combination of the listed settings; its name is empty if it is the only one.
-   */
-  readonly onChoices?: (choices: Choices, comparison: string, rows: readonly Row[]) => void;
+  readonly onGrid: (result: Result) => void;
 }
 
 export interface StartDetails {
+  /** One for each combination of the listed settings; its name is empty if it is the only one. */
+  readonly answers: readonly ComparisonOutcome["answer"][];
   /** The planned runs for the quorums, and their rows by the index of the run. */
   readonly sweep: Pick<SweepOutcome, "rows"> & { readonly runs: readonly PlannedRun[] };
 }
@@ -234,19 +230,17 @@ async function measurePlan(
   if (levels.rows.length > 0) {
     const environment = scheduler.environment!;
     const rest = { argv: ["start"], config: {}, skipped: [], startedAtMs: 0, partial: true };
-    options.onGrid?.(makeResult({ ...identity, ...rest, environment, rows: levels.rows }));
+    options.onGrid(makeResult({ ...identity, ...rest, environment, rows: levels.rows }));
   }
   const outcomes: ComparisonOutcome[] = [];
-  const shared = { session, scheduler, seconds, onChoices: options.onChoices };
   for (const comparison of comparisons) {
     if (signal.aborted) break;
     if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
     using dataDir = new DataDir(dataParent);
-    outcomes.push(await compareEngines(comparison, { ...shared, dir: dataDir.path }));
+    outcomes.push(await compareEngines(comparison, { session, scheduler, seconds, dir: dataDir.path }));
   }
-  const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session, {
-    stage: "quorums",
-  });
+  const stage = { dataParent, stage: "quorums" };
+  const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session, stage);
   const rows = outcomes.flatMap((outcome) => outcome.rows);
   const failed = outcomes.flatMap((outcome) => outcome.failed);
   const hasAllFailed = failed.length > 0 && rows.length === 0 && !signal.aborted;
@@ -262,6 +256,6 @@ async function measurePlan(
     failure: hasAllFailed
       ? new Error(`no engine could run: ${failed[0]!.reason}`)
       : quorums.failure,
-    details: { sweep: { runs: sweep, rows: quorums.rows } },
+    details: { answers: outcomes.map(({ answer }) => answer), sweep: { runs: sweep, rows: quorums.rows } },
   };
 }

@@ -12,7 +12,7 @@ import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare
 import type { AnsweredQuestion } from "../../../methods/choose/answers.ts";
 import { formatDeadline } from "../../../methods/choose/race/deadline.ts";
 import { findProfiles } from "../../../methods/choose/try.ts";
-import { formatSettingArgs } from "../../../methods/choose/tuning/tuning.ts";
+import { formatEngineEntry } from "../../../methods/choose/tuning/tuning.ts";
 import { findSelectedEngine, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { UsageError } from "../../../system/usage.ts";
 import {
@@ -130,7 +130,7 @@ async function suggestTuning(
   // The answer applies to the first memory limit, and `--try` accepts only one.
   const { memory } = finished.command.opts<{ readonly memory?: string }>();
   return suggestVariant(finished, `tune ${leader.engine}`, {
-    engines: [[leader.engine, ...formatSettingArgs(leader.settings)].join(" ")],
+    engines: [formatEngineEntry(leader.engine, leader.settings)],
     try: ["true"],
     memory: memory?.split(",").slice(0, 1) ?? [],
     setting: [],

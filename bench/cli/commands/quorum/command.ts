@@ -9,12 +9,14 @@ import { describeHedging } from "../../../methods/quorum/answer/hedging.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { prepareQuorum, type QuorumDetails } from "../../../methods/quorum/method.ts";
 import { countNodes } from "../../../methods/quorum/questions.ts";
+import { QUORUM_FIELDS } from "../../../methods/quorum/spec.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
 import { hasSeparateNodes } from "../../../targets.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
+import { readSpec } from "../../flags/spec-flags.ts";
 import { printSchema } from "../../schema-flag.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import type { TableOptions } from "../../terminal/column-omissions.ts";
@@ -27,7 +29,7 @@ import {
   suggestVariant,
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
-import { checkModeFlags, defineQuorumFlags, type QuorumFlags, readQuorumSpec } from "./flags.ts";
+import { checkModeFlags, defineQuorumFlags, type QuorumFlags } from "./flags.ts";
 import { formatAnswers, formatOverview, formatSizings } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 
@@ -45,7 +47,7 @@ export function createQuorumCommand(context: CliContext, done: (exit: Exit) => v
       return done(await runCalibration(context, flags));
     }
     if (schema) return printSchema(context, predict ? "quorum --predict" : "quorum");
-    const spec = readQuorumSpec(command);
+    const spec = readSpec(command, QUORUM_FIELDS.all);
     if (!predict) return done(await measure(context, command, spec, flags));
     printPrediction(context, spec, flags);
     await saveCommand(context, command);
@@ -56,9 +58,8 @@ function measure(
   context: CliContext,
   command: Command,
   spec: Spec,
-  { out, json, tls }: QuorumFlags,
+  { out, json, tls, save, samples, verbose }: QuorumFlags,
 ): Promise<Exit> {
-  const { save, samples, verbose } = command.opts();
   const layout = { width: getOutputWidth(context), isVerbose: verbose === true };
   const outputFlags = { out, json, save, samples };
   return runMeasuringCommand(context, command, {

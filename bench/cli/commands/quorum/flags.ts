@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { QUORUM_FIELDS } from "../../../methods/quorum/spec.ts";
 import { type LatencyModel, PUBLISHED_MODELS } from "../../../staleness/latency-model.ts";
 import { refuseOtherFlags } from "../../flags/given-flags.ts";
-import { addFields, addSharedFlags, readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
+import { addFields, addSharedFlags, type SharedFlags } from "../../flags/spec-flags.ts";
 
 const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
   `  ${name.padEnd(9)}  ${description}`;
@@ -100,8 +100,4 @@ export function checkModeFlags(command: Command, mode: keyof typeof MODES): void
     const fix = refused === "costs" && mode === "calibrate" ? "; choose a folder with --out" : "";
     return `--${mode}, which ${purpose}${fix}`;
   });
-}
-
-export function readQuorumSpec(command: Command) {
-  return readSpec(command, QUORUM_FIELDS.all);
 }

@@ -5,15 +5,10 @@ import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
-import type { TextLine } from "../../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { describeStartQuorums } from "../../../methods/quorum/answer/start-advice.ts";
-import {
-  prepareStart,
-  type StartDetails,
-  type StartOptions,
-} from "../../../methods/start/method.ts";
+import { prepareStart, type StartDetails } from "../../../methods/start/method.ts";
 import { START_FIELDS } from "../../../methods/start/spec.ts";
 import type { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
@@ -46,10 +41,6 @@ function start(context: CliContext, command: Command): Promise<Exit> {
   const flags = command.opts<SharedFlags>();
   const out = flags.out ?? path.join("results", formatTimestampName(wallClockMs()));
   const width = getOutputWidth(context);
-  const tables: TextLine[] = [];
-  const onChoices: StartOptions["onChoices"] = (choices, name, rows) => {
-    tables.push(...(name === "" ? [] : [`${name}:`]), ...formatComparison(choices, rows, width));
-  };
   return runMeasuringCommand<StartDetails>(context, command, {
     out,
     printsReportPath: true,
@@ -57,11 +48,15 @@ function start(context: CliContext, command: Command): Promise<Exit> {
     prepare: async (session, terminal, save) => {
       const onGrid = (result: Result) => terminal.printLines([...formatLevels(result, width), ""]);
       const spec = readSpec(command, START_FIELDS.all);
-      const benchmark = await prepareStart(spec, { out, onGrid, onChoices }, session);
+      const benchmark = await prepareStart(spec, { out, onGrid }, session);
       await save({ engines: benchmark.engines.map(({ engine }) => engine) });
       return benchmark;
     },
-    print: ({ result, details: { sweep } }) => {
+    print: ({ result, details: { answers, sweep } }) => {
+      const tables = answers.flatMap(({ name, choices, rows }) => {
+        if (Object.keys(choices).length === 0) return [];
+        return [...(name === "" ? [] : [`${name}:`]), ...formatComparison(choices, rows, width)];
+      });
       const advice = flags.verbose ? adviseOnWorkloads(result, context.program) : [];
       const quorums = describeStartQuorums(sweep.rows, sweep.runs);
       const lines = quorums.flatMap((text) => wrapText(text, width, "  "));

@@ -27,7 +27,9 @@ import {
 } from "../../../../reports/text/layout/table.ts";
 import { formatAnswerLines, wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { describeConfidence } from "../../../methods/choose/choice/format-choice.ts";
-import type { Choices } from "../../../methods/start/comparison.ts";
+
+/** By the name of the workload. */
+type Choices = Readonly<Record<string, Choice>>;
 
 /** The letter of each workload of YCSB, and what it does. */
 const WORKLOADS: Readonly<Record<string, readonly [letter: string, ...title: string[]]>> = {

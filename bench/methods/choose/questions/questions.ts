@@ -98,15 +98,21 @@ export function listQuestions(given: Spec, dataParent: string): Question[] {
 
 /** Resolves `--workload`, and rejects the flags that describe the traffic in another way. */
 function readSource(spec: ChooseSpec): WorkloadSource | undefined {
-  const { workload, property, like, trace, scanLength, skew, key } = spec;
+  const { workload, property, trace } = spec;
   if (workload === undefined) {
     if (property.length === 0) return undefined;
     throw new UsageError("--property requires --workload, such as --workload mix");
   }
-  const others = { ...readPercentages(spec), like, trace, "scan-length": scanLength, skew, key };
-  const [unused] = Object.entries(others).find(([, value]) => value !== undefined) ?? [];
+  const unused = findTrafficFlag(spec, { trace });
   if (unused === undefined) return parseWorkloadFlag(workload, property);
   throw new UsageError(`--workload defines the operations and keys; remove --${unused}`);
+}
+
+/** Returns the name of a given flag that describes a mix of operations, or of one of `others`. */
+function findTrafficFlag(spec: ChooseSpec, others: object): string | undefined {
+  const { like, scanLength, skew, key } = spec;
+  const all = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, ...others };
+  return Object.entries(all).find(([, value]) => value !== undefined)?.[0];
 }
 
 /** Throws UsageError if the spec combines `--try` with options that it does not support. */
@@ -194,13 +200,15 @@ function readQuestion(
   const bounds = memory.map((memoryBytes) => {
     return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_MEMORY_FRACTION) };
   });
-  const { workload: baseWorkload, ...trialSettings } = readTrialSettings(part);
+  const { workload: settings, ...trialSettings } = readTrialSettings(part);
+  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
+  const baseWorkload = { ...settings, valueBytes };
   const { clients } = trialSettings.load;
   const { dataBytes, workload, ...described } =
     trace !== undefined
-      ? readTraceTraffic(spec, trace, clients, validator)
+      ? readTraceTraffic(spec, trace, { clients, valueBytes }, validator)
       : source === undefined
-        ? readMix(spec)
+        ? readMix(spec, valueBytes)
         : readWorkload(spec, source, baseWorkload, clients);
   if (
     (trialSettings.load.cores ?? 1) > 1 &&
@@ -278,8 +286,8 @@ export function deriveDefaults(spec: ChooseSpec) {
   };
 }
 
-function readMix(spec: ChooseSpec): TrafficSettings {
-  const { key, data } = { ...DEFAULT_SIZES, ...spec };
+function readMix(spec: ChooseSpec, valueBytes: number): TrafficSettings {
+  const { key = DEFAULT_SIZES.key } = spec;
   const traffic = buildTraffic({
     percent: readPercentages(spec),
     ...(spec.like === undefined ? {} : { like: spec.like }),
@@ -289,16 +297,19 @@ function readMix(spec: ChooseSpec): TrafficSettings {
     keyBytes: parseBytes("--key", key, { min: 8, max: 65_534 }),
     ...(spec.skew === undefined ? {} : { skew: parseSkew(spec.skew) }),
   });
-  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
-  const dataBytes = parseBytes("--data", data, { min: 1 });
   const recordBytes = valueBytes + Number(traffic.properties.keysize);
-  if (dataBytes < recordBytes) {
-    throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
-  }
-  const records = Math.max(1, Math.round(dataBytes / recordBytes));
+  const dataBytes = parseData(spec, recordBytes);
+  const records = Math.round(dataBytes / recordBytes);
   const { properties } = traffic;
   const workload = { name: "mix", valueBytes, properties, records };
   return { traffic, dataBytes, workload, notes: [] };
+}
+
+/** Throws UsageError if `--data` is below `bytesMin`, as it is when its unit is missing. */
+function parseData({ data = DEFAULT_SIZES.data }: ChooseSpec, bytesMin: number): number {
+  const dataBytes = parseBytes("--data", data, { min: 1 });
+  if (dataBytes >= bytesMin) return dataBytes;
+  throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
 }
 
 function describeSource({ given, name, properties }: WorkloadSource): string {
@@ -316,15 +327,12 @@ function readWorkload(
   clients: number,
 ): TrafficSettings {
   const { given, kind, sizes, warnings } = source;
-  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
-  const { data = DEFAULT_SIZES.data } = spec;
-  const dataBytes = parseBytes("--data", data, { min: 1 });
+  const recordBytes = baseWorkload.valueBytes + Number(DEFAULT_SIZES.key);
   const ownRecords = spec.data === undefined ? Number(sizes.records) : 0;
-  const records = ownRecords || Math.round(dataBytes / (valueBytes + Number(DEFAULT_SIZES.key)));
-  if (records === 0) {
-    throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
-  }
-  const workload = { ...baseWorkload, ...selectWorkload(source), valueBytes, records };
+  // Half a record is rounded up to one.
+  const dataBytes = parseData(spec, ownRecords ? 0 : recordBytes / 2);
+  const records = ownRecords || Math.round(dataBytes / recordBytes);
+  const workload = { ...baseWorkload, ...selectWorkload(source), records };
   const traffic = { properties: {}, isWriting: true, text: describeSource(source) };
   if (kind === "code") return { traffic, dataBytes, workload, notes: [] };
   const sample = createSample(workload, clients);
@@ -349,24 +357,19 @@ const TOO_PARTIAL =
 function readTraceTraffic(
   spec: ChooseSpec,
   file: string,
-  clients: number,
+  { clients, valueBytes }: { readonly clients: number; readonly valueBytes: number },
   { traces }: SettingsValidator,
 ): TrafficSettings {
-  const { like, scanLength, skew, key, data } = spec;
-  const others = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, data };
-  const unused = Object.entries({ ...others, property: spec.property[0] }).find(
-    ([, value]) => value !== undefined,
-  );
+  const unused = findTrafficFlag(spec, { data: spec.data, property: spec.property[0] });
   if (unused !== undefined) {
     const subject = spec.trace === undefined ? `the trace ${file}` : "--trace";
-    throw new UsageError(`${subject} defines the operations and records; remove --${unused[0]}`);
+    throw new UsageError(`${subject} defines the operations and records; remove --${unused}`);
   }
   const model = readModelSize(file);
   const draw = model && planDraw(file, 0, model.records);
   const trace = toRepeatable(traces.open(file, draw), file);
   const { kinds, notes, leftOutShare } = trace;
   const records = trace.listKeysToLoad(clients, true).length;
-  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
   const isTooPartial = leftOutShare > LEFT_OUT_SHARE_MAX;
   const isWriting = hasWrites([...new Set(kinds)] as OperationKind[]);

@@ -2,7 +2,8 @@
 
 import { sum } from "../../../../engines/sum.ts";
 import { joinWithConjunction } from "../../../../reports/format.ts";
-import type { ChoiceRow, DeadlineNote } from "../../../../reports/model/choice.ts";
+import type { Choice, DeadlineNote } from "../../../../reports/model/choice.ts";
+import { describeNotMeasured } from "../../../../reports/text/choice/sentences.ts";
 import type { Cuts, PreparedQuestion } from "../answers.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import { formatDeadlineFlag } from "../race/deadline.ts";
@@ -61,19 +62,29 @@ function describeSubject(questions: readonly PreparedQuestion[]): string {
 export const CURVE_CUT = "the other memory limits are left out";
 export const GROWTH_CUT = "the smaller store is left out";
 
-/** Says what the deadline has cut from the sustained runs of these engines. */
-export function listSustainedCuts(
-  records: readonly EngineRecord[],
-  rows: readonly ChoiceRow[],
+/**
+ * Says what the deadline has cut from a stage that decides an answer.
+ *
+ * @param missing the engines or profiles that were not measured
+ * @param shortened the clauses on its trials, each false if it does not apply
+ */
+export function listStageCuts(
+  { records, choice }: { readonly records: readonly EngineRecord[]; readonly choice: Choice },
+  missing: readonly string[],
+  shortened: readonly (string | false | undefined)[],
 ): Cuts {
   const cut = records.filter(({ sustained }) => sustained?.isCut);
-  if (cut.length === 0) return { clauses: [], isIncomplete: false };
   const names = joinWithConjunction(cut.map(({ engine }) => engine.name));
   const hasAny = cut.some(({ sustained }) => sustained!.sample !== undefined);
+  const isNeeded = choice.rows.some(({ wishes }) => wishes?.some((it) => it.needsSustainedRun));
+  const clauses = [
+    missing.length > 0 && describeNotMeasured(missing),
+    ...shortened,
+    cut.length > 0 && `${names} had no ${hasAny ? "complete " : ""}sustained run`,
+  ];
   return {
-    clauses: [`${names} had no ${hasAny ? "complete " : ""}sustained run`],
-    isIncomplete:
-      !hasAny || rows.some(({ wishes }) => wishes?.some((each) => each.needsSustainedRun)),
+    clauses: clauses.filter((clause) => typeof clause === "string"),
+    isIncomplete: missing.length > 0 || (cut.length > 0 && (!hasAny || isNeeded)),
   };
 }
 

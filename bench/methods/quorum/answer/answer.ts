@@ -36,10 +36,10 @@ import {
   isDurable,
   isUndecided,
   isWithinErrorOfLimit,
+  listShortfalls,
   type QuorumAdvice,
   type QuorumRequirements,
   recommendDurableQuorum,
-  recommendQuorum,
   requiresLossTolerance,
   type Shortfall,
 } from "../advice.ts";
@@ -287,10 +287,10 @@ export function describeClientChanges(
 
 export function describeRejectedClient({ client }: QuorumRow, required: QuorumRequirements) {
   if (client?.rejected === undefined) return [];
-  const [checked] = recommendQuorum([client.rejected], required).checked;
+  const shortfalls = listShortfalls(client.rejected, required);
   // With `--hedge`, every client has fan-out `r`.
   const name = client.rejected.fanout === "r" ? "digests and read repair" : "a default client";
-  return [`With ${name}, ${describeShortfalls(checked!, required)}.`];
+  return [`With ${name}, ${describeShortfalls({ shortfalls }, required)}.`];
 }
 
 /** A workload may lack reads or writes, whose p99 is then 0. */

@@ -8,11 +8,7 @@
 // Engines that failed a check are left out first. There is no answer from a simulation of work that
 // its model does not price.
 
-import {
-  computeWeightedLatencyNs,
-  isNearTie,
-  type ModelledValue,
-} from "../../../../reports/analysis/quorum/latency.ts";
+import { isNearTie } from "../../../../reports/analysis/quorum/latency.ts";
 import { formatCountWithNoun, formatNames } from "../../../../reports/format.ts";
 import type { QuorumRow, QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
@@ -24,6 +20,7 @@ import {
   identifyRecommendation,
   isDurable,
   isUndecided,
+  mayQualifyIfFaster,
   type QuorumRequirements,
   recommendDurableQuorum,
   recommendQuorum,
@@ -32,7 +29,7 @@ import {
 import { splitOutcome } from "../fan-out.ts";
 import { describeSmallerNearMiss, type Findings, hasRequirements } from "../findings.ts";
 import { countNodes, getSharedFactors, nameEngine, type Question } from "../questions.ts";
-import { getError, missesWithinError, nameError } from "../single-run.ts";
+import { estimateMedian, missesWithinError, nameError } from "../single-run.ts";
 import {
   describeClientChanges,
   describeNarrowMargin,
@@ -88,15 +85,11 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
   const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
   const hasRate = group[0]!.question.run.offer.kind === "open";
-  const hasEngines = new Set(group.map(({ question }) => nameEngine(question))).size > 1;
-  const mayQualify = checked.some(({ row, shortfalls }) => {
-    const rest = shortfalls.filter((each) => !concernsSpeed(each));
-    return isUndecided({ row, shortfalls: rest }, group[0]!.question.requirements);
-  });
+  const hasEngines = listEngines(group).size > 1;
+  const { requirements } = group[0]!.question;
+  const mayQualify = checked.some((each) => mayQualifyIfFaster(each, requirements));
   if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
   const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
-  const listEngines = (all: readonly Findings[]) =>
-    new Set(all.map(({ question }) => nameEngine(question)));
   const uncovered = listEngines(
     group.filter(({ advice }) => advice?.checked.some(({ row }) => row.unmodelledWork?.length)),
   );
@@ -176,10 +169,8 @@ function chooseCombinations(group: readonly Findings[]) {
  */
 function keptUpInSurvey(findings: Findings, leader: Findings): boolean {
   if (isSimulated(leader.question.run)) return false;
-  const [own, other] = [findings, leader].map(({ advice, question }) => {
-    const row = advice!.best!;
-    return { value: computeWeightedLatencyNs(row), error: getError(row, question).p50 };
-  }) as [ModelledValue, ModelledValue];
+  const own = estimateMedian(findings.advice!.best!, findings.question);
+  const other = estimateMedian(leader.advice!.best!, leader.question);
   return own.value < other.value || isNearTie(own, other);
 }
 
@@ -221,12 +212,9 @@ function findUnconfirmed({ question, advice }: Findings): CheckedQuorum | undefi
   // Without these flags, earlier releases answered for the machine at hand.
   if (!startsNodeProcesses(run) || (values.rate ?? values.nodes) === undefined) return undefined;
   if (!advice?.nearest || !describeSharedCores(countNodes(question))) return undefined;
-  const slow = advice.checked.flatMap(({ row, shortfalls }) => {
-    const rest = shortfalls.filter((each) => !concernsSpeed(each));
-    return rest.length < shortfalls.length && isUndecided({ row, shortfalls: rest }, requirements)
-      ? [row]
-      : [];
-  });
+  const slow = advice.checked
+    .filter((each) => each.shortfalls.some(concernsSpeed) && mayQualifyIfFaster(each, requirements))
+    .map(({ row }) => row);
   return recommendQuorum(slow, requirements).nearest;
 }
 
@@ -242,8 +230,7 @@ export function limitToThisMachine(findings: Findings): Findings {
 }
 
 function estimate({ question, advice }: Findings) {
-  const best = getRecommendedValues(advice!.best!);
-  return { value: computeWeightedLatencyNs(best), error: getError(best, question).p50 };
+  return estimateMedian(getRecommendedValues(advice!.best!), question);
 }
 
 /** Says why the measurements do not show how many nodes are needed, if the user may think so. */
@@ -291,6 +278,10 @@ function describeEach(tied: readonly Findings[], describe: typeof describeNarrow
   return [...byText].map(([text, same]) => {
     return byText.size === 1 ? text : text && `With ${formatEngines(same)}: ${text}`;
   });
+}
+
+function listEngines(all: readonly Findings[]): Set<string> {
+  return new Set(all.map(({ question }) => nameEngine(question)));
 }
 
 function formatEngines(all: readonly Findings[]): string {

@@ -26,6 +26,7 @@ import { isDatabase, isSimulated } from "../../../targets.ts";
 import {
   getP99LimitNs,
   listMissed,
+  listShortfalls,
   type QuorumRequirements,
   recommendQuorum,
   type Shortfall,
@@ -352,8 +353,7 @@ export class QuorumSurvey {
   }
 
   #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
-    return recommendQuorum([summarizeRun(row, run)], this.#options.requirements).checked[0]!
-      .shortfalls;
+    return listShortfalls(summarizeRun(row, run), this.#options.requirements);
   }
 
   /**

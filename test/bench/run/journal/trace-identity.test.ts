@@ -84,7 +84,7 @@ test("engines resumes with a copy of its trace, but not with other content", asy
   writeTrace("new.csv", "b");
   expect((await fakeCli(...args)).err).toContain("another experiment");
   fs.utimesSync(writeTrace("new.csv", "a"), 1, 1);
-  expect((await fakeCli(...args)).err, trace).toContain("already done");
+  expect((await fakeCli(...args)).err, trace).toContain("already complete");
 });
 
 test("a result is repeated with the same part of its trace, and only with that trace", async () => {

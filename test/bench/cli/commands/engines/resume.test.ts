@@ -77,7 +77,7 @@ describe("an interrupted comparison", () => {
 
     const resumed = await runEngines(TWO_REPEATS, folder);
     expect(resumed).toMatchObject({ exit: 0, trials: ["hashlog 2", "memory 2"] });
-    expect(resumed.err).toContain("4 of them are already done");
+    expect(resumed.err).toContain("4 of them are already complete");
     const result = readResult(folder);
     expect(result.rows.filter(({ run }) => run === 1)).toEqual(kept);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([4, 4]);
@@ -176,7 +176,7 @@ describe("an interrupted comparison", () => {
     fs.rmSync(marker);
 
     const { exit, err } = await cli(...args);
-    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are already done")]);
+    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are already complete")]);
     const result = readResult(out);
     expect(result.rows.map(({ run }) => run)).toEqual([1, 2, 1, 2]);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([2, 2]);
