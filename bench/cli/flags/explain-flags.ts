@@ -5,12 +5,6 @@ import { requireHook } from "../../addon-hooks.ts";
 import type { ExtraTrials } from "../../run/lifecycle.ts";
 import { parseChoice, UsageError } from "../../system/usage.ts";
 
-export const EXPLAIN = ["--explain", "profile extra runs to show where the time goes"] as const;
-export const EXPLAIN_INLINING = [
-  "--explain-inlining <on|off>",
-  "with off, --explain shows functions that V8 would merge into their callers (default: on)",
-] as const;
-
 /** Resolves to undefined without `--explain`. Rejects with UsageError. */
 export async function readExplainFlags(command: Command): Promise<ExtraTrials | undefined> {
   const { explain, explainInlining } = command.opts<{

@@ -72,5 +72,3 @@ export function readSpec(command: Command, fields: readonly Field[]): Spec {
   });
   return Object.fromEntries(entries);
 }
-
-export const { keep: KEEP, save: SAVE, verbose: VERBOSE } = SHARED_FLAGS;

@@ -237,7 +237,9 @@ async function measurePlan(
     if (signal.aborted) break;
     if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
     using dataDir = new DataDir(dataParent);
-    outcomes.push(await compareEngines(comparison, { session, scheduler, seconds, dir: dataDir.path }));
+    outcomes.push(
+      await compareEngines(comparison, { session, scheduler, seconds, dir: dataDir.path }),
+    );
   }
   const stage = { dataParent, stage: "quorums" };
   const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session, stage);
@@ -256,6 +258,9 @@ async function measurePlan(
     failure: hasAllFailed
       ? new Error(`no engine could run: ${failed[0]!.reason}`)
       : quorums.failure,
-    details: { answers: outcomes.map(({ answer }) => answer), sweep: { runs: sweep, rows: quorums.rows } },
+    details: {
+      answers: outcomes.map(({ answer }) => answer),
+      sweep: { runs: sweep, rows: quorums.rows },
+    },
   };
 }

@@ -44,9 +44,8 @@ import { type Exit, UsageError } from "../../../system/usage.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
-import { EXPLAIN, EXPLAIN_INLINING } from "../../flags/explain-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
-import { addFields, collect, KEEP, SAVE, VERBOSE } from "../../flags/spec-flags.ts";
+import { addFields, addSharedFlags, collect } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { type MeasuringCommand, runMeasuringCommand } from "../../terminal/measuring.ts";
 import { provideNamedEngines } from "../../terminal/named-engines.ts";
@@ -126,15 +125,15 @@ export function createRunCommand(
     "[file]",
     "an experiment file (YAML), a preset, or a result to rerun",
   );
-  return addFields(command, FIELDS.all)
-    .option("--out <dir>", "folder for the runs and the report (default: results/<time>)")
+  return addSharedFlags(addFields(command, FIELDS.all), {
+    dir: "folder for the data of stores, on a local disk (default: --out)",
+    dryRun: "print the plan, and an estimate of its duration after a short trial",
+    out: "folder for the runs and the report (default: results/<time>)",
+  })
     .option(
       "--store <address>",
       "measure this database instead of the target in the file: redis://HOST:PORT",
     )
-    .option("--dry-run", "print the plan, and an estimate of its duration after a short trial")
-    .option("--dir <dir>", "folder for the data of stores, on a local disk (default: --out)")
-    .option(...KEEP)
     .option("--shard <k/n>", "measure only part k of n, such as 2/5, and write only the journal")
     .option("--merge <shard...>", "write the result from these shards' folders, without measuring")
     .option("--live", "serve a live progress page on this machine")
@@ -153,11 +152,6 @@ export function createRunCommand(
       collect,
       [],
     )
-    .option(...SAVE)
-    .option(...VERBOSE)
-    .option(...EXPLAIN)
-    .option(...EXPLAIN_INLINING)
-    .option("--json", "print the result as one JSON document")
     .option("--list", "print the presets with their titles")
     .option("--schema", "print the JSON Schema of an experiment file")
     .addHelpText("after", EXAMPLE)
