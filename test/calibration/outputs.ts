@@ -5,7 +5,6 @@ import { evaluateClaims } from "../../bench/addons/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/addons/claims/repeated.ts";
 import { buildChoice } from "../../bench/methods/choose/choice/choice.ts";
 import { STAGE_ERROR_FRACTION } from "../../bench/methods/choose/race/spending.ts";
-import { listRunAdvice } from "../../bench/methods/quorum/answer/run-advice.ts";
 import { formatPublishedResult } from "../../reports/addons/publish/published-text.ts";
 import {
   buildRanking,
@@ -20,6 +19,7 @@ import {
 import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { parsePublished } from "../../reports/stored/read.ts";
+import { listRunAdvice } from "../../reports/text/quorum/run-advice.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {

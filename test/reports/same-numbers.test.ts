@@ -2,15 +2,15 @@
 
 import { describe, expect, test } from "vitest";
 import { formatSettingTables } from "../../bench/cli/commands/quorum/table.ts";
-import { formatComparison } from "../../bench/cli/commands/start/text.ts";
 import { printResult } from "../../bench/cli/terminal/print-result.ts";
 import { buildChoice } from "../../bench/methods/choose/choice/choice.ts";
-import { formatChoice } from "../../bench/methods/choose/choice/format-choice.ts";
 import { summarizeRun } from "../../bench/methods/quorum/summary.ts";
 import { listYcsbMeasurements } from "../../reports/addons/ycsb/ycsb-text.ts";
 import { STALE_READS } from "../../reports/analysis/metrics/metrics.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { createMetricCharts, reportHtml } from "../../reports/page/report-page.ts";
+import { formatChoice } from "../../reports/text/choice/format-choice.ts";
+import { formatComparison } from "../../reports/text/choice/start-table.ts";
 import { toPlainText } from "../../reports/text/layout/table.ts";
 import { createClusterSpec, createTestRun } from "../bench/run/runs.ts";
 import { makeResult, makeRow, type RowOptions } from "./fixture.ts";

@@ -10,6 +10,7 @@ import {
   listChoiceTrials,
   sortChoiceRows,
 } from "../../../reports/analysis/choice/metrics.ts";
+import { orderEngines } from "../../../reports/analysis/choice/ordering.ts";
 import { isRanked } from "../../../reports/analysis/choice/rivals.ts";
 import { P99, readMedian, readSamples } from "../../../reports/analysis/metrics/metrics.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/statistics/compare.ts";
@@ -19,7 +20,6 @@ import { formatDigits } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { getTrialMetric } from "../../methods/choose/choice/choice.ts";
-import { orderEngines } from "../../methods/choose/choice/ordering.ts";
 import { findShortfall } from "../../methods/choose/choice/shortfall.ts";
 import { orderByMethod1 } from "./method-1/ordering.ts";
 import { findRaceContradictions } from "./validate-race.ts";

@@ -1,6 +1,7 @@
 // Checks the race that a recommendation records, by evaluating its looks again on the rows.
 
 import { ROUNDING } from "../../../reports/addons/publish/published-text.ts";
+import type { Lead } from "../../../reports/analysis/choice/ordering.ts";
 import {
   CHOICE_OPS_PER_SEC,
   readMedian,
@@ -13,7 +14,6 @@ import { formatDigits } from "../../../reports/format.ts";
 import { CHOICE_ERROR_RATE, type Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { evaluateChoiceRace } from "../../methods/choose/choice/choice.ts";
-import type { Lead } from "../../methods/choose/choice/ordering.ts";
 
 /** With two or three trials, Student's t multiplies the rounding of a rate by hundreds. */
 const WIDTH_ROUNDING = 0.005;

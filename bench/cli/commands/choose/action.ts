@@ -6,8 +6,8 @@ import path from "node:path";
 import type { Command } from "commander";
 import { isUnconfirmed, mayMeetRequirements } from "../../../../reports/analysis/choice/rivals.ts";
 import { ELSEWHERE } from "../../../../reports/redaction/paths.ts";
+import { formatGrowth } from "../../../../reports/text/choice/format-choice.ts";
 import { type AnsweredQuestion, hasFailed } from "../../../methods/choose/answers.ts";
-import { formatGrowth } from "../../../methods/choose/choice/format-choice.ts";
 import {
   type ChooseDetails,
   type ChooseOptions,

@@ -21,6 +21,7 @@ import {
 import type { Choice } from "../../../../reports/model/choice.ts";
 import { explainCallSizes } from "../../../../reports/text/call-sizes.ts";
 import { toMargin } from "../../../../reports/text/choice/answer.ts";
+import { formatChoice } from "../../../../reports/text/choice/format-choice.ts";
 import { formatEngineLabel } from "../../../../reports/text/choice/sentences.ts";
 import { buildTuningTable, listTuningReasons } from "../../../../reports/text/choice/tunings.ts";
 import { EQUIVALENT, formatInterval } from "../../../../reports/text/comparison-text.ts";
@@ -31,7 +32,6 @@ import {
   formatQuestionName,
   listSettingArgs,
 } from "../../../methods/choose/answers.ts";
-import { formatChoice } from "../../../methods/choose/choice/format-choice.ts";
 import { formatTitle } from "../../../methods/choose/questions/questions.ts";
 import { isLocal } from "../../../methods/choose/race/trials.ts";
 import {

@@ -5,6 +5,7 @@ import path from "node:path";
 import { Command } from "commander";
 import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import { listRunAdvice } from "../../../../reports/text/quorum/run-advice.ts";
 import { requireHook } from "../../../addon-hooks.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
@@ -23,7 +24,6 @@ import {
 import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
 import { supplyMissing } from "../../../methods/experiment/supply.ts";
-import { listRunAdvice } from "../../../methods/quorum/answer/run-advice.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";

@@ -5,6 +5,7 @@ import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
+import { formatComparison } from "../../../../reports/text/choice/start-table.ts";
 import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { describeStartQuorums } from "../../../methods/quorum/answer/start-advice.ts";
@@ -18,7 +19,6 @@ import { formatLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
-import { formatComparison } from "./text.ts";
 
 const EXAMPLE = `
 Examples:

@@ -4,6 +4,7 @@
 
 import { sum } from "../../../../engines/sum.ts";
 import { sortChoiceRows, summarizeRuns } from "../../../../reports/analysis/choice/metrics.ts";
+import { orderEngines } from "../../../../reports/analysis/choice/ordering.ts";
 import { isContender, isRanked, isRuledOut } from "../../../../reports/analysis/choice/rivals.ts";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import {
@@ -37,7 +38,6 @@ import { buildAnswer } from "../../../../reports/text/choice/answer.ts";
 import { labelProblems } from "../../../../reports/text/wrong-work.ts";
 import { mergeCosts } from "../../../measure/costs/costs.ts";
 import type { EngineRecord, TrialSample } from "../engine-record.ts";
-import { orderEngines } from "./ordering.ts";
 import type { Requirement } from "./requirements.ts";
 import { isScratchOnly, markScratchOnly, type ScratchRisk } from "./scratch.ts";
 import { findShortfall } from "./shortfall.ts";

@@ -7,6 +7,7 @@
 // tail of the latencies, so only a sustained run can meet a limit on it. No limit on a speed or a
 // size is met if that run violates it.
 
+import { toTrialsNeeded } from "../../../../reports/analysis/choice/ordering.ts";
 import { HELD_UP } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
   CHOICE_OPS_PER_SEC,
@@ -42,7 +43,6 @@ import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { LARGE_GROWTH_FACTOR } from "../../../../reports/text/cost-notes.ts";
 import { explainBareShare, parseMetricValue } from "../../../system/metric-values.ts";
-import { toTrialsNeeded } from "./ordering.ts";
 
 export interface Requirement {
   /** The limit as the user wrote it. */

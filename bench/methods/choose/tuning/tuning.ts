@@ -15,6 +15,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { EngineOptions, EngineProfile } from "../../../../engines/engine.ts";
 import { formatEngineSetting } from "../../../../engines/quantity.ts";
+import { type Lead, toLead, toTrialsNeeded } from "../../../../reports/analysis/choice/ordering.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics/metrics.ts";
 import {
   compare,
@@ -30,7 +31,6 @@ import { describePendingCompaction, formatBytes } from "../../../../reports/form
 import type { Choice, ChoiceRow, TrialsNeeded } from "../../../../reports/model/choice.ts";
 import { describeUnreclaimed } from "../../../../reports/text/unreclaimed-text.ts";
 import { buildChoice, collectRateSamples } from "../choice/choice.ts";
-import { type Lead, toLead, toTrialsNeeded } from "../choice/ordering.ts";
 import { isTailMetric, type Requirement } from "../choice/requirements.ts";
 import type { EngineRecord } from "../engine-record.ts";
 import type { ComparedEngine } from "../questions/experiment.ts";

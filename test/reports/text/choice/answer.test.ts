@@ -1,16 +1,16 @@
 // Tests what users read about a race: in its answer, in the report and on a site.
 
 import { expect, test } from "vitest";
-import { formatComparison } from "../../../../bench/cli/commands/start/text.ts";
-import { formatChoice } from "../../../../bench/methods/choose/choice/format-choice.ts";
 import { buildRanking } from "../../../../reports/addons/publish/summary.ts";
 import { findLossBound } from "../../../../reports/analysis/choice/lead.ts";
 import { buildComparisonSets, listReportSubjects } from "../../../../reports/analysis/groups.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 import { reportHtml } from "../../../../reports/page/report-page.ts";
 import { describeLeadObstacle, summarizeChoices } from "../../../../reports/text/choice/answer.ts";
+import { formatChoice } from "../../../../reports/text/choice/format-choice.ts";
 import { listChoiceReasons } from "../../../../reports/text/choice/sentences.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
+import { formatComparison } from "../../../../reports/text/choice/start-table.ts";
 import { makeResult, makeRow } from "../../fixture.ts";
 import { listNoteTexts } from "../../list-note-texts.ts";
 import { makeRace } from "../../race-fixture.ts";

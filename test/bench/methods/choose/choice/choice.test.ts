@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { buildChoice, isConclusive } from "../../../../../bench/methods/choose/choice/choice.ts";
-import { formatChoice } from "../../../../../bench/methods/choose/choice/format-choice.ts";
 import {
   parseRequirements,
   type Requirement,
@@ -14,6 +13,7 @@ import { findRivalEngines } from "../../../../../reports/analysis/choice/rivals.
 import { METHOD_VERSION } from "../../../../../reports/analysis/statistics/compare.ts";
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
 import type { Row } from "../../../../../reports/model/result.ts";
+import { formatChoice } from "../../../../../reports/text/choice/format-choice.ts";
 import { toPlainText } from "../../../../../reports/text/layout/table.ts";
 import { makeResult, makeRow } from "../../../../reports/fixture.ts";
 import { listNoteTexts } from "../../../../reports/list-note-texts.ts";

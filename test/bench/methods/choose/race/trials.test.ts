@@ -4,7 +4,6 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { buildChoice } from "../../../../../bench/methods/choose/choice/choice.ts";
-import { formatChoice } from "../../../../../bench/methods/choose/choice/format-choice.ts";
 import { measureRounds } from "../../../../../bench/methods/choose/race/measure.ts";
 import {
   listResultRows,
@@ -15,6 +14,7 @@ import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { measureDiskUsage } from "../../../../../bench/system/data-files.ts";
 import { DISK_BYTES } from "../../../../../reports/analysis/metrics/metrics.ts";
 import { choiceSchema } from "../../../../../reports/model/choice.ts";
+import { formatChoice } from "../../../../../reports/text/choice/format-choice.ts";
 import { toPlainText } from "../../../../../reports/text/layout/table.ts";
 import { hasGnuDd, hasProc } from "../../../../skips/skips.ts";
 import { createHost, withFlags } from "../../../../support/side-by-side.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { listRunAdvice } from "../../../../../bench/methods/quorum/answer/run-advice.ts";
-import type { Row } from "../../../../../reports/model/result.ts";
-import { makeResult, makeRow } from "../../../../reports/fixture.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { listRunAdvice } from "../../../../reports/text/quorum/run-advice.ts";
+import { makeResult, makeRow } from "../../fixture.ts";
 
 /** The measured runs of one quorum configuration. */
 interface Setting {

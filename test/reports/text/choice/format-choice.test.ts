@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { formatComparison } from "../../../../../bench/cli/commands/start/text.ts";
-import { formatChoice } from "../../../../../bench/methods/choose/choice/format-choice.ts";
-import type { Choice, ChoiceRow } from "../../../../../reports/model/choice.ts";
-import { toPlainText } from "../../../../../reports/text/layout/table.ts";
-import { makeResult } from "../../../../reports/fixture.ts";
-import { listNoteTexts } from "../../../../reports/list-note-texts.ts";
+import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
+import { formatChoice } from "../../../../reports/text/choice/format-choice.ts";
+import { formatComparison } from "../../../../reports/text/choice/start-table.ts";
+import { toPlainText } from "../../../../reports/text/layout/table.ts";
+import { makeResult } from "../../fixture.ts";
+import { listNoteTexts } from "../../list-note-texts.ts";
 
 /**
  * Creates a choice (the answer of the `choose` command) from four trials (`starts`), which

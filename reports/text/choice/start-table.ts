@@ -1,22 +1,19 @@
 // Formats the end of `start`: a table of engines by workloads, one sentence, and three lines on
 // quorums. The report has the rest.
 
-import { findChoiceLead } from "../../../../reports/analysis/choice/lead.ts";
-import { isRanked } from "../../../../reports/analysis/choice/rivals.ts";
-import type { Interval } from "../../../../reports/analysis/statistics/compare.ts";
+import { findChoiceLead } from "../../analysis/choice/lead.ts";
+import { isRanked } from "../../analysis/choice/rivals.ts";
+import type { Interval } from "../../analysis/statistics/compare.ts";
 import {
   ABSENT,
   formatBytes,
   formatCount,
   formatCountWithNoun,
   formatDigits,
-} from "../../../../reports/format.ts";
-import type { Choice } from "../../../../reports/model/choice.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { summarizeChoices, toMargin } from "../../../../reports/text/choice/answer.ts";
-import { findChoiceMedianRatio } from "../../../../reports/text/choice/pairing.ts";
-import { formatEngineLabel } from "../../../../reports/text/choice/sentences.ts";
-import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
+} from "../../format.ts";
+import type { Choice } from "../../model/choice.ts";
+import type { Row } from "../../model/result.ts";
+import { formatDriverShare } from "../driver-share-text.ts";
 import {
   formatLegend,
   formatTable,
@@ -24,9 +21,12 @@ import {
   type Table,
   type TextLine,
   withStyle,
-} from "../../../../reports/text/layout/table.ts";
-import { formatAnswerLines, wrapText } from "../../../../reports/text/layout/wrap.ts";
-import { describeConfidence } from "../../../methods/choose/choice/format-choice.ts";
+} from "../layout/table.ts";
+import { formatAnswerLines, wrapText } from "../layout/wrap.ts";
+import { summarizeChoices, toMargin } from "./answer.ts";
+import { describeConfidence } from "./format-choice.ts";
+import { findChoiceMedianRatio } from "./pairing.ts";
+import { formatEngineLabel } from "./sentences.ts";
 
 /** By the name of the workload. */
 type Choices = Readonly<Record<string, Choice>>;

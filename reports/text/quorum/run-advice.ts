@@ -7,48 +7,26 @@
 //  3. A setting is recommended only if it is better than every other one, and with what the loss
 //     of a node does to it.
 
-import {
-  buildComparisonSets,
-  labelResults,
-  listReportSubjects,
-} from "../../../../reports/analysis/groups.ts";
-import {
-  findMetric,
-  formatMetric,
-  readSamples,
-} from "../../../../reports/analysis/metrics/metrics.ts";
-import { isOverloaded } from "../../../../reports/analysis/overload.ts";
-import { findGroupProblem } from "../../../../reports/analysis/problems.ts";
-import { computeLineLatencyNs } from "../../../../reports/analysis/quorum/candidates.ts";
-import { MEDIAN_LATENCY } from "../../../../reports/analysis/quorum/latency.ts";
-import {
-  type FreshLeader,
-  findFreshLeader,
-  isClean,
-} from "../../../../reports/analysis/quorum/leader.ts";
-import {
-  describeNodeLoss,
-  findNodeLossEffect,
-} from "../../../../reports/analysis/quorum/node-loss.ts";
+import { buildComparisonSets, labelResults, listReportSubjects } from "../../analysis/groups.ts";
+import { findMetric, formatMetric, readSamples } from "../../analysis/metrics/metrics.ts";
+import { isOverloaded } from "../../analysis/overload.ts";
+import { findGroupProblem } from "../../analysis/problems.ts";
+import { computeLineLatencyNs } from "../../analysis/quorum/candidates.ts";
+import { MEDIAN_LATENCY } from "../../analysis/quorum/latency.ts";
+import { type FreshLeader, findFreshLeader, isClean } from "../../analysis/quorum/leader.ts";
+import { describeNodeLoss, findNodeLossEffect } from "../../analysis/quorum/node-loss.ts";
 import {
   buildQuorumLines,
   guaranteesFreshReads,
   type QuorumLine,
-} from "../../../../reports/analysis/quorum/quorums.ts";
-import { variesRepairSwitches } from "../../../../reports/analysis/quorum/recovery.ts";
-import { rank } from "../../../../reports/analysis/statistics/ranking.ts";
-import { formatNames, formatNanoseconds } from "../../../../reports/format.ts";
-import type { Result, Row } from "../../../../reports/model/result.ts";
-import {
-  describeRatio,
-  describeRunsNeeded,
-  EQUIVALENT,
-} from "../../../../reports/text/comparison-text.ts";
-import { explainWithheldVerdict } from "../../../../reports/text/left-out-text.ts";
-import {
-  isExternalDatabase,
-  shortenStoreNames,
-} from "../../../../reports/text/names/store-names.ts";
+} from "../../analysis/quorum/quorums.ts";
+import { variesRepairSwitches } from "../../analysis/quorum/recovery.ts";
+import { rank } from "../../analysis/statistics/ranking.ts";
+import { formatNames, formatNanoseconds } from "../../format.ts";
+import type { Result, Row } from "../../model/result.ts";
+import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../comparison-text.ts";
+import { explainWithheldVerdict } from "../left-out-text.ts";
+import { isExternalDatabase, shortenStoreNames } from "../names/store-names.ts";
 
 const STALE_READS = findMetric("staleReads")!;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { orderEngines } from "../../../../../bench/methods/choose/choice/ordering.ts";
-import { evaluateRace } from "../../../../../reports/analysis/statistics/race.ts";
-import { Random } from "../../../../../workloads/random.ts";
+import { orderEngines } from "../../../../reports/analysis/choice/ordering.ts";
+import { evaluateRace } from "../../../../reports/analysis/statistics/race.ts";
+import { Random } from "../../../../workloads/random.ts";
 
 function orderRates(rates: ReadonlyMap<string, number[]>, errorRate: number) {
   const byTrial = [...rates].map(([name, values]) => [name, new Map(values.entries())] as const);

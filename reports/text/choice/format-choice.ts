@@ -1,43 +1,30 @@
 // Formats a `Choice`, the outcome of `ringbench choose`, as text: a row per engine, and the answer.
 
-import { findPairLead } from "../../../../reports/analysis/choice/lead.ts";
+import { findPairLead } from "../../analysis/choice/lead.ts";
 import {
   type ChoiceColumn,
   hasRequirementOnColumn,
   listChoiceColumns,
   TRIALS_COLUMN,
-} from "../../../../reports/analysis/choice/metrics.ts";
+} from "../../analysis/choice/metrics.ts";
 import {
   findSecondsToDecide,
   isContender,
   isRanked,
   mayMeetRequirements,
-} from "../../../../reports/analysis/choice/rivals.ts";
+} from "../../analysis/choice/rivals.ts";
 import {
   DISK_BYTES,
   ENGINE_MEMORY,
   findMetric,
   MAPPED_FILES,
   P99,
-} from "../../../../reports/analysis/metrics/metrics.ts";
-import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
-import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../../../reports/format.ts";
-import {
-  CHOICE_ERROR_RATE,
-  type Choice,
-  type ChoiceRow,
-} from "../../../../reports/model/choice.ts";
-import { adviseOnChoice, describeChoice } from "../../../../reports/text/choice/answer.ts";
-import { buildGrowthTable } from "../../../../reports/text/choice/growth.ts";
-import { describePairing } from "../../../../reports/text/choice/pairing.ts";
-import {
-  describeTrialCounts,
-  formatEngineLabel,
-  listChoiceReasons,
-  toShownInterval,
-} from "../../../../reports/text/choice/sentences.ts";
-import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
-import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
+} from "../../analysis/metrics/metrics.ts";
+import { PRACTICAL_SECONDS_MAX } from "../../analysis/practical-time.ts";
+import { ABSENT, formatBytes, formatNanoseconds, formatRate } from "../../format.ts";
+import { CHOICE_ERROR_RATE, type Choice, type ChoiceRow } from "../../model/choice.ts";
+import { formatDriverShare } from "../driver-share-text.ts";
+import { toSingleLine } from "../layout/plain-text.ts";
 import {
   formatTable,
   PLAIN_WIDTH,
@@ -45,9 +32,18 @@ import {
   type TextLine,
   type ValueCell,
   withStyle,
-} from "../../../../reports/text/layout/table.ts";
-import { formatAnswerLines, wrapText } from "../../../../reports/text/layout/wrap.ts";
-import { formatUnreclaimed } from "../../../../reports/text/unreclaimed-text.ts";
+} from "../layout/table.ts";
+import { formatAnswerLines, wrapText } from "../layout/wrap.ts";
+import { formatUnreclaimed } from "../unreclaimed-text.ts";
+import { adviseOnChoice, describeChoice } from "./answer.ts";
+import { buildGrowthTable } from "./growth.ts";
+import { describePairing } from "./pairing.ts";
+import {
+  describeTrialCounts,
+  formatEngineLabel,
+  listChoiceReasons,
+  toShownInterval,
+} from "./sentences.ts";
 
 /** The columns of the short table besides the ranking and the requirements, by their metric. */
 const SHORT_TITLES = new Map([

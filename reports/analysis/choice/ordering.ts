@@ -1,21 +1,16 @@
 // Converts the ranking of engines into the fields of a `Choice`, the outcome of `ringbench choose`.
 // `undecided` names the pairs that could not be ordered, and `inconclusive` has their details.
 
-import { computeSpread } from "../../../../reports/analysis/groups.ts";
+import type { Choice, InconclusivePair, OrderedPair, TrialsNeeded } from "../../model/choice.ts";
+import { computeSpread } from "../groups.ts";
 import {
   type Comparison,
   type Direction,
   METHOD_VERSION,
   RUNS_NEEDED_MAX,
-} from "../../../../reports/analysis/statistics/compare.ts";
-import type { Samples } from "../../../../reports/analysis/statistics/noise.ts";
-import type { Race } from "../../../../reports/analysis/statistics/race.ts";
-import type {
-  Choice,
-  InconclusivePair,
-  OrderedPair,
-  TrialsNeeded,
-} from "../../../../reports/model/choice.ts";
+} from "../statistics/compare.ts";
+import type { Samples } from "../statistics/noise.ts";
+import type { Race } from "../statistics/race.ts";
 
 export type Ordering = Pick<
   Choice,
