@@ -1,11 +1,11 @@
 // Finds what a JavaScript or TypeScript file imports. The file is only read, never executed.
 
 import fs from "node:fs";
-import { stripTypeScriptTypes } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 // Unlike the default build, this one needs no asynchronous initialisation.
 import { parse } from "es-module-lexer/js";
+import { stripTypes } from "../../reports/page/client-script.ts";
 
 export interface FileImports {
   /** The literal specifiers of `import` and `require`. */
@@ -37,17 +37,6 @@ export function findImports(file: string, code: string): FileImports {
 
 export function isRelativeSpecifier(specifier: string): boolean {
   return /^\.\.?(?:\/|$)/.test(specifier);
-}
-
-function stripTypes(code: string): string {
-  // Suppress Node's warning that this API is experimental; Node itself strips types the same way.
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return stripTypeScriptTypes(code);
-  } finally {
-    process.emitWarning = emitWarning;
-  }
 }
 
 /** The suffixes that `require` tries. */

@@ -10,9 +10,9 @@
 //      each node once the previous one is ready could never start the first.
 
 import type { Server } from "node:http";
-import { ClusterError } from "../errors.ts";
 import { listRingNodes, type Ownership, staysInRing } from "../ownership/ownership.ts";
 import type { NodeId } from "../runtime.ts";
+import { listenOn } from "../transport/grpc/access.ts";
 
 /** Idle connections are closed after this time, so that they cannot keep probes out for long. */
 const IDLE_TIMEOUT_MS = 5000;
@@ -55,16 +55,7 @@ export async function serveReadiness(address: string, read: () => Readiness): Pr
 }
 
 /** Throws ClusterError CLUSTER_SETTINGS, naming `setting`, if the address cannot be used. */
-export function listenHttp(server: Server, setting: string, address: string): Promise<void> {
+export async function listenHttp(server: Server, setting: string, address: string): Promise<void> {
   server.maxConnections = CONNECTIONS_MAX;
-  const colonIndex = address.lastIndexOf(":");
-  const host = address.slice(0, colonIndex).replace(/^\[|\]$/g, "");
-  return new Promise((resolve, reject) => {
-    server.once("error", () => {
-      const advice = "check whether another process uses the port, or set another address";
-      const message = `${setting}: cannot listen on ${address}; ${advice}`;
-      reject(new ClusterError("CLUSTER_SETTINGS", message));
-    });
-    server.listen(Number(address.slice(colonIndex + 1)), host, resolve);
-  });
+  await listenOn(server, address, `${setting}: `);
 }

@@ -56,12 +56,10 @@ function collectStoreKinds(groups: readonly Group[]): Set<StoreKind> {
 
 /** Merges the comparison sets of a benchmark that differ only in their stores. */
 function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
-  const byWorkload = new Map<string, ComparisonSet[]>();
-  for (const set of sets) {
+  const byWorkload = Map.groupBy(sets, (set) => {
     const { cluster: _, target: __, ...row } = set.groups[0]!.rows[0]!;
-    const key = `${set.machine} ${getConditionsKey({ ...row, cacheBytes: 0 })}`;
-    byWorkload.getOrInsert(key, []).push(set);
-  }
+    return `${set.machine} ${getConditionsKey({ ...row, cacheBytes: 0 })}`;
+  });
   const workloads = [...byWorkload.values()];
   const named = workloads.map(([set]) => nameWorkloadConditions(set!.groups[0]!.rows[0]!));
   const conditions = named.map((each) => Object.values(each).flat());

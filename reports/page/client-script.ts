@@ -20,7 +20,7 @@ export function shortenScript(script: string): string {
 /**
  * Strips TypeScript types. The published package already contains JavaScript, which is unchanged.
  */
-function stripTypes(source: string): string {
+export function stripTypes(source: string): string {
   // Suppress Node's warning that `stripTypeScriptTypes` is experimental.
   const { emitWarning } = process;
   process.emitWarning = () => {};

@@ -50,7 +50,7 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   }
   if (untilEof === true) exitWhenStdinCloses();
   const { Agent } = await import("../../agents/agent.ts");
-  const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
+  using interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const agent = await Agent.start({
     listen,
     credentials: readClientCredentials(clusterTls === undefined ? {} : { tls: clusterTls }),
@@ -62,6 +62,5 @@ async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   context.out(json ? `${JSON.stringify(document)}\n` : `listening on ${address}\n`);
   await aborted(interrupt.signal, agent);
   agent.close();
-  interrupt.close();
   return Exit.ok;
 }

@@ -1,6 +1,7 @@
 // The CPU time of the threads of this process. Only Linux reports that of other threads.
 
 import fs from "node:fs";
+import { tryRead } from "../../system/files.ts";
 
 const TASKS_DIR = "/proc/self/task";
 
@@ -8,21 +9,14 @@ const TASKS_DIR = "/proc/self/task";
 const HELPER_NAME = "V8Worker";
 
 function readTaskFile(threadId: string, name: string): string | undefined {
-  try {
-    return fs.readFileSync(`${TASKS_DIR}/${threadId}/${name}`, "utf8");
-  } catch {
-    // The thread has ended, or the system has no such file.
-    return undefined;
-  }
+  // The thread has ended, or the system has no such file.
+  return tryRead(() => fs.readFileSync(`${TASKS_DIR}/${threadId}/${name}`, "utf8"));
 }
 
 /** Returns the IDs of the threads whose names contain `name`. */
 export function listThreads(name: string): string[] {
-  try {
-    return fs.readdirSync(TASKS_DIR).filter((id) => readTaskFile(id, "comm")?.includes(name));
-  } catch {
-    return [];
-  }
+  const ids = tryRead(() => fs.readdirSync(TASKS_DIR)) ?? [];
+  return ids.filter((id) => readTaskFile(id, "comm")?.includes(name));
 }
 
 /**

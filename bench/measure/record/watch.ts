@@ -10,6 +10,7 @@
 import type { Engine, EngineStats } from "../../../engines/engine.ts";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import { tryRead } from "../../system/files.ts";
 import { CostMeter, type Costs, type HarnessCosts, type ProcessCounters } from "../costs/costs.ts";
 import type { DiskMeter } from "../costs/disk-meter.ts";
 import { ProcessCosts } from "../costs/process-costs.ts";
@@ -237,11 +238,7 @@ function toUsage(
  * which must not end the run.
  */
 function readUserBytes(engine: WatchedStore): number | undefined {
-  try {
-    return engine.stats().userBytesWritten;
-  } catch {
-    return undefined;
-  }
+  return tryRead(() => engine.stats().userBytesWritten);
 }
 
 function describeWork(

@@ -8,6 +8,7 @@ import { parseResult } from "../../../reports/index.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { createRedactor } from "../../../reports/redaction/redactor.ts";
 import { DataDir, isRunning } from "../../system/data-dir.ts";
+import { tryRead } from "../../system/files.ts";
 import { GATE_VARIABLE, type GateOrder } from "../../system/gate-link.ts";
 import { atExit } from "../../system/process/at-exit.ts";
 import { createChildEnvironment } from "../../system/process/child-environment.ts";
@@ -207,11 +208,7 @@ async function installPackages(context: BuildContext): Promise<void> {
 }
 
 function readText(file: string): string | undefined {
-  try {
-    return fs.readFileSync(file, "utf8");
-  } catch {
-    return undefined;
-  }
+  return tryRead(() => fs.readFileSync(file, "utf8"));
 }
 
 async function runBuildCommand(

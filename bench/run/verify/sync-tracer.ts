@@ -10,6 +10,7 @@ import path from "node:path";
 import { isLinux64, loadCLibrary } from "../../../engines/storage/c-library.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import type { TracedWrite } from "../../measure/checks/observed-writes.ts";
+import { tryRead } from "../../system/files.ts";
 import { listDescendantsOf } from "../../system/process/process-tree.ts";
 import { killOnExit } from "../../system/process/reaper.ts";
 import { evaluateSyncs, type OpenFiles, TRACED_CALLS } from "./sync-trace.ts";
@@ -98,11 +99,7 @@ export class SyncTracer {
 
 /** A process, a thread or a descriptor may be gone by the time that its entry is read. */
 function tryProc<T>(read: () => T[]): T[] {
-  try {
-    return read();
-  } catch {
-    return [];
-  }
+  return tryRead(read) ?? [];
 }
 
 function readProcLines(file: string): string[] {

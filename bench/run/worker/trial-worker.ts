@@ -7,6 +7,7 @@ import v8 from "node:v8";
 import { isDriverEngine } from "../../../engines/registry.ts";
 import type { RowCheck } from "../../../reports/model/row/checks.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
+import { onAbort } from "../../system/on-abort.ts";
 import type { MemoryGroup } from "../../system/process/memory-group.ts";
 import { WorkerProcess } from "../../system/worker/worker-process.ts";
 import { isEmbedded } from "../../targets.ts";
@@ -94,8 +95,7 @@ export class TrialWorker {
     const reader = this.#start();
     this.#process = reader;
     const stop = () => void reader.kill();
-    signal.addEventListener("abort", stop);
-    if (signal.aborted) stop();
+    using _listener = onAbort(signal, stop);
     let check: RowCheck;
     try {
       const { recoveryMs, check: found } = await reader.request("reopen", writes);
@@ -105,7 +105,6 @@ export class TrialWorker {
       const reason = `the store could not be read after a kill: ${(error as Error).message}`;
       check = { verdict: "failed", reason };
     } finally {
-      signal.removeEventListener("abort", stop);
       await reader.kill();
     }
     if (!signal.aborted && !this.#isKilled) onCrashCheck!(combineVerdicts(writes, check));

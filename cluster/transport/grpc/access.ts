@@ -107,22 +107,9 @@ export class Port {
     this.#server.on("connection", (socket) => this.#admit(socket));
   }
 
-  /**
-   * Resolves with the port number. Rejects with ClusterError CLUSTER_SETTINGS if the address cannot
-   * be bound.
-   */
+  /** Settles like `listenOn`. */
   listen(address: string): Promise<number> {
-    const at = address.lastIndexOf(":");
-    const host = address.slice(0, at).replace(/^\[|\]$/g, "");
-    return new Promise((resolve, reject) => {
-      this.#server.once("error", () => {
-        const advice = "check whether another process is using it, or choose another address";
-        reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${address}: ${advice}`));
-      });
-      this.#server.listen(Number(address.slice(at + 1)), host, () => {
-        resolve((this.#server.address() as net.AddressInfo).port);
-      });
-    });
+    return listenOn(this.#server, address);
   }
 
   /** Whether the peer has made a call as a node rather than as a client. */
@@ -514,4 +501,24 @@ export function createAccessInterceptor({
     const start = new ResponderBuilder().withStart((next) => next(listener)).build();
     return new ServerInterceptingCall(call, start);
   };
+}
+
+/**
+ * Resolves with the port number. Rejects with ClusterError CLUSTER_SETTINGS, whose message begins
+ * with `prefix`, if the address cannot be bound.
+ */
+export function listenOn(server: net.Server, address: string, prefix = ""): Promise<number> {
+  const at = address.lastIndexOf(":");
+  const host = address.slice(0, at).replace(/^\[|\]$/g, "");
+  return new Promise((resolve, reject) => {
+    server.once("error", () => {
+      const advice = "check whether another process is using it, or choose another address";
+      reject(
+        new ClusterError("CLUSTER_SETTINGS", `${prefix}cannot listen on ${address}: ${advice}`),
+      );
+    });
+    server.listen(Number(address.slice(at + 1)), host, () => {
+      resolve((server.address() as net.AddressInfo).port);
+    });
+  });
 }

@@ -13,6 +13,7 @@ import {
   TIME,
 } from "../../analysis/metrics/external-metrics.ts";
 import { type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import { isRecord } from "../../model/digest.ts";
 import { createJsonReader, type JsonRun, type Refuse } from "./json-documents.ts";
 import type { Reader } from "./reader.ts";
 
@@ -76,7 +77,7 @@ export const BENCHER: Reader = createJsonReader({
     );
   },
   readDocument: (value, refuse) => {
-    if (!isObject(value)) return refuse("expected an object with a field for each benchmark");
+    if (!isRecord(value)) return refuse("expected an object with a field for each benchmark");
     return Object.entries(value).map(([name, measures]) => {
       const values = readMeasures(measures, (why) => refuse(`${JSON.stringify(name)}: ${why}`));
       return { name, values };
@@ -86,14 +87,14 @@ export const BENCHER: Reader = createJsonReader({
 
 /** The bounds are not read, because the gate takes the noise from the spread between processes. */
 function readMeasures(measures: unknown, refuse: Refuse): JsonRun["values"] {
-  if (!isObject(measures) || Object.keys(measures).length === 0) {
+  if (!isRecord(measures) || Object.keys(measures).length === 0) {
     return refuse('expected version 0 of the format, as in {"latency": {"value": 1}}');
   }
   const values: Record<string, number> = {};
   for (const [measure, fields] of Object.entries(measures)) {
     if (measure.trim() === "") return refuse("a measure has an empty name");
     const name = toMetricName(measure);
-    const value = isObject(fields) ? fields.value : undefined;
+    const value = isRecord(fields) ? fields.value : undefined;
     const subject = `the value of ${JSON.stringify(measure)}`;
     if (typeof value !== "number" || !Number.isFinite(value)) {
       return refuse(`${subject} is not a finite number`);
@@ -103,8 +104,4 @@ function readMeasures(measures: unknown, refuse: Refuse): JsonRun["values"] {
     values[name] = value;
   }
   return values;
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }

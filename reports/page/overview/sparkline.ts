@@ -58,8 +58,7 @@ function mergeIntervals(intervals: readonly Interval[]): Interval[][] {
 
 function computeRate(span: readonly Interval[]): number {
   return (
-    span.reduce((total, interval) => total + countSucceeded(interval), 0) /
-    sum(span, ({ durationMs }) => durationMs)
+    sum(span, (interval) => countSucceeded(interval)) / sum(span, ({ durationMs }) => durationMs)
   );
 }
 

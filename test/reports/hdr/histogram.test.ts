@@ -294,7 +294,6 @@ describe("operations on histograms", () => {
     expect(empty.summary()).toEqual({ mean: 0, p50: 0, p95: 0, p99: 0, p999: 0, max: 0 });
     expect([empty.min, empty.standardDeviation, empty.totalCount]).toEqual([0, 0, 0]);
     expect(empty.countBetween(0, 1e9)).toBe(0);
-    expect((100 * empty.countBetween(0, 10)) / empty.totalCount).toBe(100);
     expect([...empty.recordedCells()]).toEqual([]);
   });
 

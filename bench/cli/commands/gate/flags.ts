@@ -33,6 +33,7 @@ import {
 } from "../../../methods/gate/verdict/metric-request.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
+import { tryRead } from "../../../system/files.ts";
 import { resolveResultFile } from "../../../system/folders.ts";
 import { readResultInput } from "../../../system/input/input-file.ts";
 import { redactDocument } from "../../../system/redaction.ts";
@@ -122,7 +123,7 @@ export function readRunSet({ source }: GateContext, given: string, flags: object
   // Some programs write NaN, which is not valid JSON; it is read as a missing value.
   const clean = text.replace(/([:[,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null");
   try {
-    const value = tryParseJson(clean);
+    const value = tryRead<unknown>(() => JSON.parse(clean));
     if (isNestedTooDeeply(value)) throw new UsageError(`${file}: ${TOO_DEEP}`);
     if (isBaseline(value)) return parseBaseline(value, file);
     return source?.read(text, given, flags) ?? toRunSet(parseResult(clean, file));
@@ -132,15 +133,6 @@ export function readRunSet({ source }: GateContext, given: string, flags: object
     if (isDamaged) throw new GateError("GATE_INCOMPARABLE", `${error.message}; measure it again`);
     const others = source ? `, or pass the output of ${source.formats.join(", ")}` : "";
     throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}${others}`);
-  }
-}
-
-/** Returns undefined for invalid JSON; `parseResult` then reports the error. */
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
   }
 }
 
