@@ -24,7 +24,11 @@ export async function findHook<Name extends keyof Hooks>(name: Name) {
  */
 export async function requireHook<Name extends keyof Hooks>(name: Name, feature: string) {
   const hook = await findHook(name);
-  if (hook !== undefined) return hook;
+  if (hook === undefined) throw createMissingAddonError(feature);
+  return hook;
+}
+
+export function createMissingAddonError(feature: string): UsageError {
   const problem = `${feature} requires an add-on that this copy of ringbench lacks`;
-  throw new UsageError(`${problem}; remove ${feature}, or install the complete package`);
+  return new UsageError(`${problem}; remove ${feature}, or install the complete package`);
 }

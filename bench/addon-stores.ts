@@ -3,7 +3,7 @@
 
 import type { Capabilities, Durability } from "../engines/engine.ts";
 import type { ClusterSettings, Row } from "../reports/model/result.ts";
-import { ADDONS } from "./addons.ts";
+import { requireHook } from "./addon-hooks.ts";
 import type { StoreDestination } from "./agents/protocol.ts";
 import type { NonEngineStore, StoreModule } from "./measure/store.ts";
 import type { ComparedEngine } from "./methods/choose/questions/experiment.ts";
@@ -17,16 +17,12 @@ import type { SkippedEngine } from "./spec/engine-list.ts";
 import type { StoreAddressFlags } from "./spec/external-stores.ts";
 import type { PartSettings } from "./spec/table.ts";
 import type { ByCentre } from "./stores/cluster/measured-cluster.ts";
-import { UsageError, type WarningSink } from "./system/usage.ts";
+import type { WarningSink } from "./system/usage.ts";
 
-export interface StoreLoaders {
-  readonly databases: () => Promise<Databases>;
-  /** Separate from the rest, because an agent must not load code that can run commands. */
-  readonly agentConnector: () => Promise<
-    (destination: StoreDestination, clients: number) => Promise<StoreModule<NonEngineStore>>
-  >;
-  readonly rivals: () => Promise<Rivals>;
-}
+export type ConnectAgent = (
+  destination: StoreDestination,
+  clients: number,
+) => Promise<StoreModule<NonEngineStore>>;
 
 /** Its functions reject with UsageError for wrong flags, and with StoreError for the database. */
 export interface Databases {
@@ -97,7 +93,7 @@ export interface CassandraCluster {
   readonly durability: Durability;
 }
 
-interface Rivals {
+export interface Rivals {
   findRivals(part: PartSettings, label: string): FoundRivals;
   checkRival(run: RunSettings, isRateSearched: boolean): Incompatibility | undefined;
   executeRivalTrial(
@@ -120,20 +116,8 @@ export interface FoundRivals {
   readonly skipped: readonly SkippedEngine[];
 }
 
-export function createMissingAddonError(subject: string): UsageError {
-  const problem = `${subject} requires an add-on that this ringbench lacks`;
-  return new UsageError(`${problem}; use a complete installation`);
-}
-
-function findLoader<Name extends keyof StoreLoaders>(name: Name, subject: string) {
-  const load = ADDONS.map(({ stores }) => stores?.[name]).find(Boolean);
-  if (load === undefined) throw createMissingAddonError(subject);
-  return load as StoreLoaders[Name];
-}
-
-export const loadDatabases = () => findLoader("databases", "an external database")();
-export const loadAgentConnector = () => findLoader("agentConnector", "an external database")();
-export const loadRivals = () => findLoader("rivals", "a rival program")();
+export const loadDatabases = () => requireHook("databases", "`store`");
+export const loadRivals = () => requireHook("rivals", "`rival`");
 
 /**
  * Asks each rival for its name and version. Rejects with UsageError for one that does not respond.

@@ -3,7 +3,7 @@
 // Every process loads the list (addons.ts), including that of each trial. So the `addon.ts` of an
 // add-on has only data and dynamic imports, and its code is loaded when a user asks for it.
 
-import type { StoreLoaders } from "./addon-stores.ts";
+import type { ConnectAgent, Databases, Rivals } from "./addon-stores.ts";
 import type { RegressionExplainer } from "./cli/commands/gate/ab.ts";
 import type { RunSource } from "./cli/commands/gate/run-source.ts";
 import type { GatePlanner } from "./cli/commands/new/gate.ts";
@@ -29,8 +29,10 @@ export interface Addon {
   readonly targets?: Readonly<Record<string, Target>>;
   /** Modules that a user's code can import by name, such as `ringbench/store`. */
   readonly imports?: Readonly<Record<string, URL>>;
-  /** What the commands need of stores that are not ours. */
-  readonly stores?: Partial<StoreLoaders>;
+  readonly databases?: () => Promise<Databases>;
+  /** Separate from `databases`, because an agent must not load code that can run commands. */
+  readonly agentConnector?: () => Promise<ConnectAgent>;
+  readonly rivals?: () => Promise<Rivals>;
   /** Evaluates the `claims` of experiment files. */
   readonly claims?: () => Promise<ClaimsEvaluator>;
   readonly resultReader?: () => Promise<ResultReader>;

@@ -2,7 +2,7 @@
 // it in a file (target.ts), and list it here or in an add-on.
 
 import assert from "node:assert";
-import { createMissingAddonError } from "./addon-stores.ts";
+import { createMissingAddonError } from "./addon-hooks.ts";
 import { ADDONS } from "./addons.ts";
 import type { RealTimeTarget, StoreTarget, Target } from "./target.ts";
 import { ENGINE_TARGET } from "./targets/kinds/engine.ts";

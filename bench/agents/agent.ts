@@ -21,7 +21,7 @@ import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
 import { isFailedOperationName } from "../../reports/analysis/metrics/latencies.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { loadAgentConnector } from "../addon-stores.ts";
+import { requireHook } from "../addon-hooks.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/time/timer.ts";
 import { type Credentials, connectClients } from "../stores/cluster/cluster-clients.ts";
@@ -191,7 +191,7 @@ class RunnerSession {
     await this.#release();
     const { part } = received;
     const module = await ("store" in received
-      ? (await loadAgentConnector())(received, part.clients.count)
+      ? (await requireHook("agentConnector", "`store`"))(received, part.clients.count)
       : this.#connectToCluster(received));
     this.#partRunner = new PartRunner();
     await this.#partRunner.prepare(part);

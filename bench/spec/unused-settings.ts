@@ -1,6 +1,6 @@
 // Finds settings that have no effect because none of the targets supports them.
 
-import { createMissingAddonError } from "../addon-stores.ts";
+import { createMissingAddonError } from "../addon-hooks.ts";
 import type { TargetKind } from "../targets.ts";
 import type { SettingProblem } from "./explain.ts";
 import { SETTINGS } from "./table.ts";
@@ -31,6 +31,6 @@ function explainUnused(path: string, targets: readonly TargetKind[]): string | u
   const { targets: supported = targets } = SETTINGS.find((each) => each.path === path) ?? {};
   if (targets.some((target) => supported.includes(target))) return undefined;
   const name = path.split(".").at(-1);
-  if (supported.length === 0) return createMissingAddonError(name!).message;
+  if (supported.length === 0) return createMissingAddonError(`\`${name}\``).message;
   return `${name} has no effect here; it applies only to target ${supported.join(", ")}`;
 }

@@ -5,7 +5,6 @@ import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
 import { createNote, type Note } from "../../reports/model/row/row-notes.ts";
-import { createSpaceName } from "../addons/databases/served-store.ts";
 import { NodeMeters } from "../costs/node-meters.ts";
 import { createProcessCounters } from "../measure/costs/process-costs.ts";
 import { DEFAULT_CENTRE } from "../measure/loops/centres.ts";
@@ -31,6 +30,7 @@ import {
 } from "../stores/cluster/remote-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { MemoryGroups } from "../system/process/memory-group.ts";
+import { startsNodeProcesses } from "../targets.ts";
 import { createCheckedCluster, describeQuorum } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
 import { ObservedProcesses } from "./observed-processes.ts";
@@ -44,7 +44,7 @@ import {
 } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 import { TemporaryCluster } from "./temporary-cluster.ts";
-import { removeTemporarySpace } from "./temporary-space.ts";
+import { createSpaceName, removeTemporarySpace } from "./temporary-space.ts";
 import { createWarmupKeyspace, warmUpNodes } from "./warm-nodes.ts";
 
 const KEYSPACE = "data";
@@ -255,7 +255,7 @@ async function createConnectedTarget(
   const { fill, open } = keepStoreOpen(store);
   const { wanMs } = cluster;
   // The version of a driver identifies the library that the nodes have loaded.
-  const isDriver = run.target === "processes" && isDriverEngine(run.engine);
+  const isDriver = startsNodeProcesses(run) && isDriverEngine(run.engine);
   const driver = isDriver ? await loadMeasuredEngine(run.engine, run.engineSettings) : undefined;
   return {
     clock,

@@ -7,10 +7,8 @@ import { DATABASE_TARGET } from "./target.ts";
 export const DATABASES_ADDON: Addon = {
   targets: { store: DATABASE_TARGET },
   imports: { "ringbench/store": new URL("./public.ts", import.meta.url) },
-  stores: {
-    databases: async () => (await import("./databases.ts")).DATABASES,
-    agentConnector: async () => (await import("./agent-store.ts")).connectAgent,
-  },
+  databases: async () => (await import("./databases.ts")).DATABASES,
+  agentConnector: async () => (await import("./agent-store.ts")).connectAgent,
   commands: {
     stores: {
       group: COMMAND_GROUPS.compare,

@@ -158,5 +158,3 @@ function createForeignDataError(space: string, endpoint: string, advice: string)
   const problem = `${endpoint} has keys under ringbench:${space} that ringbench did not write`;
   return new StoreError("STORE_FOREIGN", `${problem}; ${advice}`);
 }
-
-export { createSpaceName } from "../../targets/temporary-space.ts";

@@ -18,7 +18,7 @@ export interface LocalStoreOptions extends LocalOptions {
   readonly downloads?: boolean;
 }
 
-export interface LocalKind {
+interface LocalKind {
   readonly nodes: { readonly default: number; readonly max: number };
   /**
    * The maximum number of replicas per node; 0 for stores in which every node holds every record.
@@ -113,5 +113,3 @@ export function normaliseServerCounts(
   const hasReplicas = LOCAL_KINDS[kind].replicasMax > 0;
   return hasReplicas ? { nodes, replicas } : { nodes: nodes + replicas, replicas: 0 };
 }
-
-export { LOCAL_STORES, type LocalStore } from "../../spec/store-addresses.ts";

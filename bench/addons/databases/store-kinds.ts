@@ -5,7 +5,7 @@ import { StoreError } from "../../system/store-error.ts";
 import { PASSWORD_VARIABLE, readAddress, redactAddress } from "./address.ts";
 import { OTHER_ADDRESS_FORMATS } from "./address-rules.ts";
 import { loadCustomKind } from "./custom-kind.ts";
-import type { ServedKind } from "./served-store.ts";
+import type { ServedKind, ServedStore, StoreUse } from "./served-store.ts";
 
 /** Each adapter and its driver are imported on first use. */
 const KINDS: Readonly<Record<string, () => Promise<ServedKind>>> = {
@@ -50,4 +50,14 @@ export async function parseStoreAddress(text: string): Promise<StoreAddress> {
   const password = process.env[PASSWORD_VARIABLE];
   if (url.password === "" && password !== undefined) url.password = password;
   return { url, kind };
+}
+
+/** The defaults are one client without scans, and the first consistency levels of the store. */
+export async function connectStore(
+  address: string,
+  use: Partial<StoreUse> & Pick<StoreUse, "space">,
+): Promise<ServedStore> {
+  const { kind, url } = await parseStoreAddress(address);
+  const defaults = { read: kind.reads[0]!, write: kind.writes[0]!, clients: 1, scans: false };
+  return kind.connect(url, { ...defaults, ...use });
 }

@@ -33,7 +33,7 @@ import { claimSpace, type ServedStore, type StoreUse } from "./served-store.ts";
 import { ServerFaults } from "./server-faults.ts";
 import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
 import { describeWriteLocation } from "./store-address.ts";
-import { parseStoreAddress } from "./store-kinds.ts";
+import { connectStore, parseStoreAddress } from "./store-kinds.ts";
 
 /**
  * Creates the target. Of the connected store, `promise` is its consistency guarantee, `keepsWrites`
@@ -52,7 +52,7 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
     const connectOptions = await createConnectOptions(run, getAddress());
     const opened = await connectAndClaim(getAddress, connectOptions, !isPreloaded);
     const current = new CurrentStore(opened, () => {
-      return connect(getAddress(), { ...connectOptions, isHurt: true });
+      return connectStore(getAddress(), { ...connectOptions, isHurt: true });
     });
     const { clients: _, ...shared } = connectOptions;
     const { measure, end } = await startLoadSources(parts, {
@@ -118,7 +118,7 @@ async function connectAndClaim(
   options: StoreUse,
   isNew: boolean,
 ): Promise<ServedStore> {
-  const opened = await connect(getAddress(), options);
+  const opened = await connectStore(getAddress(), options);
   try {
     const endpoint = redactPasswords(getAddress());
     await claimSpace(opened, { ...options, endpoint, isNew });
@@ -151,7 +151,7 @@ export async function probeStores(runs: readonly PlannedRun[], sink: WarningSink
     ]);
     if (tried.has(key)) continue;
     tried.add(key);
-    const store = await connect(address, connectOptions);
+    const store = await connectStore(address, connectOptions);
     try {
       checkWorkloadRequirements(workload, getStoreFeatures(store.clients[0]!));
     } finally {
@@ -165,8 +165,8 @@ export async function probeStores(runs: readonly PlannedRun[], sink: WarningSink
 /** Removes a space over a new connection. Rejects with StoreError. */
 export async function clearStoreSpace(store: PlannedStore, space: string): Promise<void> {
   const address = store.address!;
-  const use = { space, ...(await resolveLevels(store, address)), clients: 1, scans: false };
-  const connected = await connect(address, use);
+  const use = { space, ...(await resolveLevels(store, address)) };
+  const connected = await connectStore(address, use);
   await connected.clear().finally(() => connected.close());
 }
 
@@ -227,11 +227,6 @@ function resolveLevel(
     `unknown consistency level ${quoteInput(given)} for ${operations} on this store; ` +
     `${suggestNames(given, known)}`;
   throw new StoreError("STORE_LEVEL", text);
-}
-
-async function connect(address: string, connectOptions: StoreUse): Promise<ServedStore> {
-  const { kind, url } = await parseStoreAddress(address);
-  return kind.connect(url, connectOptions);
 }
 
 /**

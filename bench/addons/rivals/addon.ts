@@ -3,11 +3,9 @@
 import type { Addon } from "../../addon.ts";
 
 export const RIVALS_ADDON: Addon = {
-  stores: {
-    async rivals() {
-      const { checkRival, findRivals } = await import("./plan.ts");
-      const { executeRivalTrial } = await import("./rival-target.ts");
-      return { findRivals, checkRival, executeRivalTrial };
-    },
+  async rivals() {
+    const { checkRival, findRivals } = await import("./plan.ts");
+    const { executeRivalTrial } = await import("./rival-target.ts");
+    return { findRivals, checkRival, executeRivalTrial };
   },
 };

@@ -15,9 +15,9 @@ for (const text of process.argv.slice(1)) {
 const EXPECTED = {
   "{target: [engine, sim], engine: memory, workload: workloada}": "engine,sim",
   "{store: {start: redis}, workload: workloada}": "target store requires an add-on",
-  "{target: engine, store: {start: redis}, workload: workloada}": "store requires an add-on",
+  "{target: engine, store: {start: redis}, workload: workloada}": "`store` requires an add-on",
   "{placement: random-tokens}": "target computed requires an add-on",
-  "{rival: db_bench, workload: fillseq}": "a rival program requires an add-on",
+  "{rival: db_bench, workload: fillseq}": "`rival` requires an add-on",
 };
 
 test("without add-ons, the core plans its own targets and names the missing ones", () => {

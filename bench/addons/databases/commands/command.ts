@@ -10,21 +10,17 @@ import type { CliContext } from "../../../cli/context.ts";
 import { Interrupt } from "../../../cli/terminal/interrupt.ts";
 import { sleep } from "../../../measure/time/timer.ts";
 import { parseCount } from "../../../spec/numbers.ts";
+import type { LocalStore } from "../../../spec/store-addresses.ts";
+import { LOCAL_STORES } from "../../../spec/store-addresses.ts";
 import { NODE_ADDRESS } from "../../../stores/cluster/node-address.ts";
 import type { StoreError } from "../../../system/store-error.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { MissingFeatureError, STORE_CASES } from "../conformance.ts";
-import { clearSpace, type StoreUse } from "../served-store.ts";
+import { clearSpace } from "../served-store.ts";
 import { serveCommands } from "../servers/server-control.ts";
-import {
-  LOCAL_KINDS,
-  LOCAL_STORES,
-  type LocalKind,
-  type LocalStore,
-  type LocalStoreOptions,
-} from "../start-local.ts";
+import { LOCAL_KINDS, type LocalStoreOptions } from "../start-local.ts";
 import { YCSB_SPACE } from "../store-address.ts";
-import { parseStoreAddress } from "../store-kinds.ts";
+import { connectStore } from "../store-kinds.ts";
 import { createServerFaultCommands, ServerFaultController } from "./faults.ts";
 
 const EXAMPLE = `
@@ -49,7 +45,7 @@ interface UpFlags {
 
 /** Parses the topology flags. Throws UsageError for a topology that the store does not support. */
 function parseTopology(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalStoreOptions {
-  const { nodes: count, replicasMax, findIncompatibility }: LocalKind = LOCAL_KINDS[name];
+  const { nodes: count, replicasMax, findIncompatibility } = LOCAL_KINDS[name];
   if (replicas !== undefined && replicasMax === 0) {
     throw new UsageError(
       `${name} does not support --replicas: each of its --nodes holds all records`,
@@ -187,15 +183,9 @@ async function clearDatabase({ store: address, space, tls }: ClearFlags): Promis
   if (tls !== undefined)
     throw new UsageError("--tls is for a cluster; a database has TLS in its address");
   // `isHurt` allows connecting to a degraded store, such as one with replicas down.
-  const store = await connect(address, { space, isHurt: true });
+  const store = await connectStore(address, { space, isHurt: true });
   const endpoint = redactPasswords(address);
   return clearSpace(store, { space, endpoint }).finally(() => store.close());
-}
-
-async function connect(address: string, use: Partial<StoreUse>) {
-  const { kind, url } = await parseStoreAddress(address);
-  const levels = { read: kind.reads[0]!, write: kind.writes[0]! };
-  return kind.connect(url, { space: YCSB_SPACE, ...levels, clients: 1, scans: false, ...use });
 }
 
 interface ConformFlags {
@@ -223,7 +213,7 @@ async function conform(context: CliContext, { store, scans }: ConformFlags): Pro
       continue;
     }
     try {
-      await run({ connect: (use) => connect(store, use) });
+      await run({ connect: (use) => connectStore(store, { space: YCSB_SPACE, ...use }) });
       context.out(`pass  ${name}\n`);
     } catch (error) {
       if (error instanceof MissingFeatureError) {
