@@ -1,11 +1,11 @@
 // Measures how memory use, disk use and opening time grow with the data. Running the same traffic
 // on a smaller store provides a second data point for each.
 
-import { estimateGrowth, type SizedRows } from "../../../reports/analysis/choice/growth-slopes.ts";
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
 import { stopAfter } from "../../run/scheduler.ts";
 import { buildChoiceRow } from "./choice/choice.ts";
 import type { EngineRecord } from "./engine-record.ts";
+import { estimateGrowth, type SizedRows } from "./growth-slopes.ts";
 import { SideBySide, type SideBySideOptions } from "./race/trials.ts";
 
 /** The size of the smaller store, as a fraction of the records. */

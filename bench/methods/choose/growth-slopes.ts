@@ -1,9 +1,9 @@
 // Estimates how much each GiB of data adds to a metric, from measurements at two data sizes. Memory
 // and time can vary between trials by more than a small store adds, so each slope has a range.
 
-import type { ChoiceRow, Growth } from "../../model/choice.ts";
-import { GIB, GROWTH_METRICS } from "../../text/choice/growth.ts";
-import { estimateInterval } from "../statistics/compare.ts";
+import { estimateInterval } from "../../../reports/analysis/statistics/compare.ts";
+import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
+import { GIB, GROWTH_METRICS } from "../../../reports/text/choice/growth.ts";
 
 /** The metrics of the engines at one data size. */
 export interface SizedRows {
