@@ -11,7 +11,7 @@ import {
 } from "../../../../reports/addons/tools/formats.ts";
 import { formatDuration, formatFirstNames } from "../../../../reports/format.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
-import { measureInTurn } from "../../../methods/gate/ab-test.ts";
+import { createSequentialMeasurer } from "../../../methods/gate/ab-test.ts";
 import type { Environment } from "../../../methods/gate/checkout/version-pair.ts";
 import { type ChildResult, createChildError, runChild } from "../../../methods/gate/child.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
@@ -75,9 +75,9 @@ export function createExternalMeasurer(options: MeasurerOptions): MeasurePair {
     checkComplete(side, firstOutputs.get(side)!, output, wanted);
     return toExternalRunSet(output, { title: side, startedAt: "" });
   };
-  return async (order, _, undecided) => {
+  return async (order, step, undecided) => {
     const measurePair = (filter?: FilteredCommand) =>
-      measureInTurn(order, (side) => measure(side, undecided, filter));
+      createSequentialMeasurer((side) => measure(side, undecided, filter))(order, step);
     const filter = canFilter && undecided && createFilter(options, firstOutputs, undecided);
     if (!filter) return measurePair();
     try {
