@@ -50,6 +50,7 @@ import { describeGrowth } from "../../../reports/text/cost-notes.ts";
 import { isCritical } from "../../../reports/text/notes.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
+import { isSimulated } from "../../targets.ts";
 import { checkClientMethods } from "./client-changes.ts";
 import { type ExcludedRun, findExclusion, listExcludedRuns } from "./excluded-runs.ts";
 import { GateError } from "./gate-error.ts";
@@ -457,7 +458,7 @@ export function combineFailureCounting(
 function formatOperations({ rows }: Group): string {
   // Without a requested number, the count is an outcome that chance decides. Only in virtual time
   // is it the same again, and baselines have it.
-  if (rows.some((row) => row.endedByTime && !row.cutShortOf && row.target !== "sim")) return "";
+  if (rows.some((row) => row.endedByTime && !row.cutShortOf && !isSimulated(row))) return "";
   const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
   return requested.size === 1 ? formatOperationsCondition([...requested][0]!) : "";
 }
