@@ -12,7 +12,7 @@
 import type { Server } from "node:http";
 import { listRingNodes, type Ownership, staysInRing } from "../ownership/ownership.ts";
 import type { NodeId } from "../runtime.ts";
-import { listenOn } from "../transport/grpc/access.ts";
+import { listenOn } from "../transport/listen.ts";
 
 /** Idle connections are closed after this time, so that they cannot keep probes out for long. */
 const IDLE_TIMEOUT_MS = 5000;

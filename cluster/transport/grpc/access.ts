@@ -41,6 +41,7 @@ import {
 } from "@grpc/grpc-js";
 import { ClusterError } from "../../errors.ts";
 import type { NodeTimers } from "../../runtime.ts";
+import { listenOn } from "../listen.ts";
 import { describeFailedHandshake } from "./certificate-problems.ts";
 import { CHANNEL_OPTIONS, createTlsCredentials, type Secrets } from "./dial.ts";
 import type { EndStatus } from "./frame-stream.ts";
@@ -501,24 +502,4 @@ export function createAccessInterceptor({
     const start = new ResponderBuilder().withStart((next) => next(listener)).build();
     return new ServerInterceptingCall(call, start);
   };
-}
-
-/**
- * Resolves with the port number. Rejects with ClusterError CLUSTER_SETTINGS, whose message begins
- * with `prefix`, if the address cannot be bound.
- */
-export function listenOn(server: net.Server, address: string, prefix = ""): Promise<number> {
-  const at = address.lastIndexOf(":");
-  const host = address.slice(0, at).replace(/^\[|\]$/g, "");
-  return new Promise((resolve, reject) => {
-    server.once("error", () => {
-      const advice = "check whether another process is using it, or choose another address";
-      reject(
-        new ClusterError("CLUSTER_SETTINGS", `${prefix}cannot listen on ${address}: ${advice}`),
-      );
-    });
-    server.listen(Number(address.slice(at + 1)), host, () => {
-      resolve((server.address() as net.AddressInfo).port);
-    });
-  });
 }
