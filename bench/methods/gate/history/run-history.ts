@@ -20,13 +20,7 @@ import {
 } from "../../../../reports/stored/gate-keys.ts";
 import { isSameRedacted } from "../../../system/redaction.ts";
 import { GateError } from "../gate-error.ts";
-import {
-  findStoredMetric,
-  getMetric,
-  isExternalSet,
-  isSpeedMetric,
-  type RunSet,
-} from "../run-set.ts";
+import { findStoredMetric, getMetric, isExternalSet, type RunSet } from "../run-set.ts";
 import { alignTrace } from "../traces.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
@@ -50,12 +44,9 @@ const METRIC_COLUMNS = `(
     PRIMARY KEY (result, position)
   ) STRICT, WITHOUT ROWID`;
 
-/**
- * The table for all metrics other than throughput and latency. It is separate because earlier
- * releases would misread such a metric in the `metrics` table as a latency; they ignore this table.
- * In files written by those releases, it is created when the next result is added.
- */
-const OTHER_METRICS = "other_metrics";
+/** Earlier releases have put all metrics other than throughput and latency into this table. */
+const OTHER_METRICS = `other_metrics ${METRIC_COLUMNS}`;
+const ALL_METRICS = "(SELECT * FROM metrics UNION ALL SELECT * FROM other_metrics)";
 
 /** The paths of the outputs of other tools. Outputs that earlier releases added are not in it. */
 const SAVED_OUTPUTS = `saved_outputs (
@@ -63,13 +54,13 @@ const SAVED_OUTPUTS = `saved_outputs (
     file TEXT NOT NULL
   ) STRICT`;
 
-/** The `adapters` of a result as JSON, if it has any. Earlier releases ignore this table. */
+/** The `adapters` of a result as JSON, if it has any. */
 const ADAPTERS = `adapters (
     id INTEGER PRIMARY KEY REFERENCES results (id),
     revisions TEXT NOT NULL
   ) STRICT`;
 
-/** The metrics of a result that are only lower bounds. Earlier releases ignore this table. */
+/** The metrics of a result that are only lower bounds. */
 const HELD_UP_METRICS = `held_up (
     result INTEGER NOT NULL REFERENCES results (id),
     position INTEGER NOT NULL,
@@ -89,7 +80,7 @@ const TABLES = `
   PRAGMA application_id = ${APPLICATION_ID};
   PRAGMA user_version = ${FORMAT_VERSION};`;
 
-/** These conditions give a metric's definition. Earlier releases begin a new series at them. */
+/** These conditions give a metric's definition. */
 const DEFINITIONS: ReadonlyMap<string, MetricDefinition> = new Map([
   ["second definition", { revision: 2 }],
   ["third definition", { revision: 3 }],
@@ -128,10 +119,7 @@ export function addToHistory(file: string, sets: readonly AddedSet[]): number {
     return runInTransaction(database, () => {
       if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
       checkHistoryFile(file, database);
-      database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
-      database.exec(`CREATE TABLE IF NOT EXISTS ${SAVED_OUTPUTS}`);
-      database.exec(`CREATE TABLE IF NOT EXISTS ${ADAPTERS}`);
-      database.exec(`CREATE TABLE IF NOT EXISTS ${HELD_UP_METRICS}`);
+      addMissingTables(database, "main");
       return sets.filter((set) => insert(database, set)).length;
     });
   });
@@ -141,15 +129,12 @@ export function addToHistory(file: string, sets: readonly AddedSet[]): number {
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
     checkHistoryFile(file, database);
-    const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
-    const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
-    const hasSavedOutputs = readPragma(database, "table_list(saved_outputs)") !== undefined;
-    const outputs = hasSavedOutputs ? "saved_outputs" : "(SELECT NULL AS id, NULL AS file)";
+    addMissingTables(database, "temp");
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
         subject, figure AS metricName, runs, result AS id, position, file
-      FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
-        LEFT JOIN ${outputs} AS outputs ON outputs.id = result
+      FROM ${ALL_METRICS} JOIN results ON results.id = result
+        LEFT JOIN saved_outputs AS outputs ON outputs.id = result
       ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
@@ -183,6 +168,18 @@ export function readHistory(file: string): StoredMetric[] {
   });
 }
 
+/**
+ * Gives an older file today's tables. A reader adds them to `temp`, which lasts only as long as its
+ * connection, and so leaves the file unchanged.
+ */
+function addMissingTables(database: DatabaseSync, schema: "main" | "temp"): void {
+  for (const table of [OTHER_METRICS, SAVED_OUTPUTS, ADAPTERS, HELD_UP_METRICS]) {
+    const [name] = table.split(" ");
+    if (readPragma(database, `table_list(${name})`) === undefined)
+      database.exec(`CREATE TABLE ${schema}.${table}`);
+  }
+}
+
 function inferSlices(result: readonly Pick<StoredMetric, "subject" | "conditions">[]): Set<string> {
   const texts = [...new Map(result.map(({ subject, conditions }) => [subject, conditions]))];
   return inferSlicedSubjects(new Map(texts.map(([subject, text]) => [subject, JSON.parse(text)])));
@@ -202,13 +199,11 @@ function formatDefinition({ revision, isSliced }: MetricDefinition): string[] {
 }
 
 function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> {
-  if (readPragma(database, "table_list(adapters)") === undefined) return new Map();
   const rows = database.prepare("SELECT id, revisions FROM adapters").all();
   return new Map(rows.map(({ id, revisions }) => [id, JSON.parse(revisions as string)]));
 }
 
 function readHeldUpMetrics(database: DatabaseSync): Set<string> {
-  if (readPragma(database, "table_list(held_up)") === undefined) return new Set();
   const rows = database.prepare("SELECT result, position FROM held_up").all();
   return new Set(rows.map(({ result, position }) => `${result} ${position}`));
 }
@@ -242,9 +237,7 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
     const revisions = JSON.stringify(set.adapters);
     database.prepare("INSERT INTO adapters VALUES (?, ?)").run(lastInsertRowid, revisions);
   }
-  const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
-    return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
-  });
+  const insertMetric = database.prepare("INSERT INTO metrics VALUES (?, ?, ?, ?, ?, ?)");
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
   for (const [position, runs] of metrics.entries()) {
     const { of: subject, metricName, conditions, values, failed, isHeldUp } = runs;
@@ -254,13 +247,7 @@ function insert(database: DatabaseSync, set: AddedSet): boolean {
     const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
     extraConditions.push(...formatDefinition(runs));
     const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
-    (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
-      lastInsertRowid,
-      position,
-      subject,
-      metricName,
-      ...texts,
-    );
+    insertMetric.run(lastInsertRowid, position, subject, metricName, ...texts);
     if (isHeldUp)
       database.prepare("INSERT INTO held_up VALUES (?, ?)").run(lastInsertRowid, position);
   }
@@ -291,10 +278,7 @@ function isCopy(database: DatabaseSync, { startedAt, commit = "", title, metrics
     )
     .all(commit, startedAt) as { id: number; file: string | null }[];
   const texts = new Set(metrics.map(({ values }) => JSON.stringify(values)));
-  const selectRuns = database.prepare(
-    `SELECT runs FROM metrics WHERE result = :id
-      UNION ALL SELECT runs FROM ${OTHER_METRICS} WHERE result = :id`,
-  );
+  const selectRuns = database.prepare(`SELECT runs FROM ${ALL_METRICS} WHERE result = :id`);
   return candidates.some(({ id, file }) => {
     if (file !== null && path.basename(file) !== title) return false;
     return selectRuns.all({ id }).every(({ runs }) => texts.has(runs as string));

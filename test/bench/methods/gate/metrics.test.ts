@@ -469,11 +469,18 @@ describe("a history", () => {
     expect(() => analyze(file, "p99", "lostWrites")).toThrow('matches "lostWrites"');
   });
 
-  test("keeps new metrics out of the table that earlier releases read, and reads old files", () => {
+  test("reads a file with the tables of earlier releases, and leaves it unchanged", () => {
     const file = writeHistory(EAGER, EAGER);
+    const trends = analyze(file);
     using database = new DatabaseSync(file);
-    expect(database.prepare("SELECT DISTINCT figure FROM metrics").all()).toHaveLength(7);
-    database.exec("DROP TABLE other_metrics");
+    database.exec(`
+      INSERT INTO other_metrics SELECT * FROM metrics WHERE figure != 'opsPerSec';
+      DELETE FROM metrics WHERE figure != 'opsPerSec'`);
+    expect(analyze(file)).toEqual(trends);
+    for (const table of ["other_metrics", "saved_outputs", "adapters", "held_up"])
+      database.exec(`DROP TABLE ${table}`);
+    const bytes = fs.readFileSync(file);
     expect(analyze(file).map(({ name }) => name)).toEqual(["db fillrandom opsPerSec"]);
+    expect(fs.readFileSync(file).equals(bytes)).toBe(true);
   });
 });
