@@ -85,7 +85,7 @@ describe("the table of metrics", () => {
 
 describe("row problems", () => {
   const faults = [{ kind: "kill", atMs: 0, of: ["n1"] }];
-  const behind = { stats: { compactionDebtBytes: 1e12 } };
+  const behind = { stats: { compactionDebtBytes: 1e12, spaceAmplification: 2 } };
   const metrics = [OPS_PER_SEC, P99, SPACE_AMPLIFICATION, findMetric("errors")!];
 
   // The last column has the expected kind of problem for each of `metrics`. `cutShortOf` is the
