@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createCanvas, loadImage } from "@napi-rs/canvas";
 import type { Page } from "playwright-core";
-import { resultSchema } from "../reports/model/result.ts";
 import { reportHtml } from "../reports/page/report-page.ts";
+import { parseResult } from "../reports/stored/read.ts";
 import { findChromium, openChromium } from "../test/reports/page/browser.ts";
 
 const WIDTH_PX = 1320;
@@ -36,7 +36,7 @@ const executable = findChromium();
 if (resultDir === undefined) throw new Error("name a result folder, such as results/start");
 if (executable === undefined) throw new Error("install Chromium, or set CHROMIUM_PATH");
 
-const result = resultSchema.parse(JSON.parse(readFileSync(join(resultDir, "result.json"), "utf8")));
+const result = parseResult(readFileSync(join(resultDir, "result.json"), "utf8"));
 const file = fileURLToPath(new URL("../docs/report.webp", import.meta.url));
 const browser = await openChromium(executable);
 try {

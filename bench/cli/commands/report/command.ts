@@ -241,7 +241,7 @@ async function writeDocuments(
 
 function isSameResult(existingText: string, text: string, result: object): boolean {
   try {
-    return existingText === text || isDeepStrictEqual(JSON.parse(existingText), result);
+    return existingText === text || isDeepStrictEqual(parseDocument(existingText, ""), result);
   } catch {
     return false;
   }

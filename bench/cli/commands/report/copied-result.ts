@@ -9,7 +9,7 @@ import { ReportError } from "../../../../reports/model/document.ts";
 import { parseDocument } from "../../../../reports/stored/read.ts";
 import { readInput } from "../../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../../system/output/file-kinds.ts";
-import { type FolderEntry, isSameFile } from "../../../system/output/outputs.ts";
+import type { FolderEntry } from "../../../system/output/outputs.ts";
 import { computeSha256 } from "../../../system/package-info.ts";
 import { redactDocument } from "../../../system/redaction.ts";
 import { UsageError } from "../../../system/usage.ts";
@@ -20,19 +20,10 @@ export function markCopy(file: string, text: string): void {
   saveFile(getMarkFile(file), formatMark(text));
 }
 
-/** Whether `report` wrote this file, or the original is still where it was measured. */
+/** Whether `report` wrote this file. */
 export function isCopy(file: string): boolean {
-  const text = readInput(file);
   const mark = getMarkFile(file);
-  if (fs.existsSync(mark) && readInput(mark) === formatMark(text)) return true;
-  // Earlier releases wrote no mark.
-  const result = readDocument(file);
-  return listMeasuringFolders(text)
-    .map((dir) => path.join(dir, path.basename(file)))
-    .some(
-      (original) =>
-        !isSameFile(original, file) && isSameMeasurement(readDocument(original), result),
-    );
+  return fs.existsSync(mark) && readInput(mark) === formatMark(readInput(file));
 }
 
 /** Throws UsageError unless the file has the measurement of `result`. */
@@ -44,12 +35,6 @@ export function refuseOtherResult(file: string, result: object): void {
     `cannot write ${file}: it is another result, and may be the only copy; ` +
       "choose another directory with --out, or move that file away",
   );
-}
-
-/** Returns the `--out` of the result's command, or else the folders that it may have chosen. */
-function listMeasuringFolders(text: string): string[] {
-  const out = /"--out(?:",\s*"|=)([^"]+)"/.exec(text)?.[1];
-  return out === undefined ? fs.globSync("results/*") : [out];
 }
 
 function getMarkFile(file: string): string {

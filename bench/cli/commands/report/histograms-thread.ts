@@ -3,7 +3,7 @@
 
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { type HistogramPaths, writeHistograms } from "../../../../reports/files/write.ts";
-import type { Result } from "../../../../reports/model/result.ts";
+import { upgradeResult } from "../../../../reports/stored/upgrade.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";
 
 export interface HistogramsTask {
@@ -14,6 +14,6 @@ export interface HistogramsTask {
 }
 
 serveTasks<HistogramsTask, never, HistogramPaths>(({ out, texts }) => {
-  const results = texts.map((text) => JSON.parse(text) as Result);
+  const results = texts.map((text) => upgradeResult(JSON.parse(text)));
   return writeHistograms(out, results, saveDerivedFile);
 });

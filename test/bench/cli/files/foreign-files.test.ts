@@ -137,8 +137,6 @@ test("report replaces its own copy of a result, but no measurement", async () =>
   await expectRefusal("report a --out b", "the only copy");
   fs.renameSync("b", "moved");
   await expectRefusal("report a --out moved", "the only copy");
-  // Earlier releases did not record their copies.
-  write("page/result.json", read("a/result.json"));
   await succeed("report c --out page");
   fs.rmSync("c", { recursive: true });
   await succeed("report a --out page");
