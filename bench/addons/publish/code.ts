@@ -15,9 +15,9 @@ import {
   listCodePaths,
   listEmbeddedModules,
 } from "../../methods/experiment/public-code.ts";
-import { isRestoredModule } from "../../methods/experiment/restore-code.ts";
 import { BINARY } from "../../plan/user-modules.ts";
 import { UsageError } from "../../system/usage.ts";
+import { isRestoredModule } from "../claims/rerun/restore-code.ts";
 import type { Site } from "./site.ts";
 
 export interface CodeFlags {

@@ -7,6 +7,9 @@ import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { listRunAdvice } from "../../../../reports/text/quorum/run-advice.ts";
 import { requireHook } from "../../../addon-hooks.ts";
+import { createRerunCommand, isCommandResult } from "../../../addons/claims/rerun/rerun-command.ts";
+import { restoreCode } from "../../../addons/claims/rerun/restore-code.ts";
+import { supplyMissing } from "../../../addons/claims/rerun/supply.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import {
@@ -22,8 +25,6 @@ import {
   prepareExperiment,
 } from "../../../methods/experiment/method.ts";
 import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
-import { restoreCode } from "../../../methods/experiment/restore-code.ts";
-import { supplyMissing } from "../../../methods/experiment/supply.ts";
 import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
@@ -53,7 +54,6 @@ import { suggestAfterComparison, suggestReportStep } from "../../terminal/next-s
 import { printResult } from "../../terminal/print-result.ts";
 import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
-import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
 import { runEach } from "./run-each.ts";
 
 const PUBLISHED_NAMES = listPresetNames(PUBLISHED_PRESETS_DIR).join(", ");

@@ -1,11 +1,15 @@
 // `run RESULT --supply NAME=VALUE`: puts back what the redactor has removed from a result. The
 // values go into its rows too, so that they can be compared with the rows of the rerun.
 
-import type { Result } from "../../../reports/model/result.ts";
-import { ELSEWHERE } from "../../../reports/redaction/paths.ts";
-import { asSpecifier, readModule } from "../../plan/user-modules.ts";
-import { fillPlaceholders, listPlaceholders, type Placeholder } from "../../system/placeholders.ts";
-import { UsageError } from "../../system/usage.ts";
+import type { Result } from "../../../../reports/model/result.ts";
+import { ELSEWHERE } from "../../../../reports/redaction/paths.ts";
+import { asSpecifier, readModule } from "../../../plan/user-modules.ts";
+import {
+  fillPlaceholders,
+  listPlaceholders,
+  type Placeholder,
+} from "../../../system/placeholders.ts";
+import { UsageError } from "../../../system/usage.ts";
 
 /** A rerun takes no addresses and no folders for its data from a result. */
 const IGNORED_SETTINGS = new Set(["store", "addresses", "target", "dir", "keep", "tls", "title"]);

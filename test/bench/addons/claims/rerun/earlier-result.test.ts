@@ -2,9 +2,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { restoreCode } from "../../../../../bench/addons/claims/rerun/restore-code.ts";
 import type { EarlierResult } from "../../../../../bench/methods/experiment/earlier-result.ts";
-import { restoreCode } from "../../../../../bench/methods/experiment/restore-code.ts";
-import { cli } from "../../run-cli.ts";
+import { cli } from "../../../cli/run-cli.ts";
 
 // A result can embed the source of its engine modules, which `restoreCode` writes back to files for
 // a rerun. The result is untrusted input, so its paths and hashes must not choose where they go.

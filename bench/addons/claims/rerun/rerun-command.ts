@@ -6,6 +6,9 @@
 
 import path from "node:path";
 import type { Command } from "commander";
+import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../../cli/flags/given-flags.ts";
+import { SavedCommand } from "../../../cli/flags/saved-command.ts";
+import type { NextCommand } from "../../../cli/program.ts";
 import {
   type EarlierResult,
   refuseAddresses,
@@ -20,9 +23,6 @@ import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { isWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../flags/given-flags.ts";
-import { SavedCommand } from "../../flags/saved-command.ts";
-import type { NextCommand } from "../../program.ts";
 
 /** Commands whose results can be rerun. Other commands may have flags whose values are programs. */
 const RERUNNABLE_COMMANDS = ["choose", "engines", "quorum", "start", "ycsb load", "ycsb run"];

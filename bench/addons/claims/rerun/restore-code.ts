@@ -4,18 +4,18 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { saveFile } from "../../../engines/storage/save-file.ts";
-import type { Result } from "../../../reports/model/result.ts";
+import { saveFile } from "../../../../engines/storage/save-file.ts";
+import type { Result } from "../../../../reports/model/result.ts";
 import {
   asSpecifier,
   combineHashes,
   readModule,
   toModulePath,
   type UserModule,
-} from "../../plan/user-modules.ts";
-import { makeFolders } from "../../system/data-dir.ts";
-import { computeSha256 } from "../../system/package-info.ts";
-import { UsageError } from "../../system/usage.ts";
+} from "../../../plan/user-modules.ts";
+import { makeFolders } from "../../../system/data-dir.ts";
+import { computeSha256 } from "../../../system/package-info.ts";
+import { UsageError } from "../../../system/usage.ts";
 
 export interface CodeOptions {
   /** Whether the user has allowed the result's code to run (`--allow-code`). */
