@@ -8,7 +8,7 @@ import type { RegressionExplainer } from "./cli/commands/gate/ab.ts";
 import type { RunSource } from "./cli/commands/gate/run-source.ts";
 import type { GatePlanner } from "./cli/commands/new/gate.ts";
 import type { ReportReader } from "./cli/commands/report/reader.ts";
-import type { RunCommandAdapter } from "./cli/commands/run/command.ts";
+import type { ResultRerunner, RunCommandAdapter } from "./cli/commands/run/command.ts";
 import type { CommandTable } from "./cli/program.ts";
 import type { ClaimsEvaluator, PlanDivider } from "./methods/experiment/hooks.ts";
 import type { ExplainOptions } from "./plan/planned-run.ts";
@@ -35,6 +35,8 @@ export interface Addon {
   readonly rivals?: () => Promise<Rivals>;
   /** Evaluates the `claims` of experiment files. */
   readonly claims?: () => Promise<ClaimsEvaluator>;
+  /** Implements `run RESULT`. */
+  readonly rerunner?: () => Promise<ResultRerunner>;
   readonly resultReader?: () => Promise<ResultReader>;
   readonly planDivider?: () => Promise<PlanDivider>;
   /** Implements `run --shard` and `run --merge`. */

@@ -8,10 +8,8 @@ import { fitSettingsToCache } from "../stores/measured-engine.ts";
 import { isForeign } from "../targets.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
-type EngineDefaults = NonNullable<Result["engineDefaults"]>;
+export type EngineDefaults = NonNullable<Result["engineDefaults"]>;
 type Settings = EngineDefaults[string]["settings"];
-
-type RawSettings = Readonly<Record<string, unknown>>;
 
 /** The fields of a run that describe its engine. */
 export type EngineRun = Pick<PlannedRun, "engine" | "cacheBytes"> &
@@ -23,7 +21,7 @@ export function isLocallyOpened({ store, target, rival }: Omit<EngineRun, "cache
 }
 
 /** The defaults of a driver are in its library. */
-function hasKnownDefaults(engine: string): boolean {
+export function hasKnownDefaults(engine: string): boolean {
   return isBuiltInEngine(engine) && !isUnbuiltDriver(engine);
 }
 
@@ -47,42 +45,11 @@ export async function collectEngineDefaults(runs: readonly EngineRun[]): Promise
   return Object.fromEntries(await Promise.all(defaults));
 }
 
-/** For each engine, the recorded defaults that differ from the current ones. */
-export type ChangedDefaults = ReadonlyMap<string, Settings>;
-
-export async function findChangedDefaults(earlier: EngineDefaults = {}): Promise<ChangedDefaults> {
-  const changed = new Map<string, Settings>();
-  for (const [engine, { cacheBytes, settings }] of Object.entries(earlier)) {
-    if (!hasKnownDefaults(engine)) continue;
-    const current = await loadCommonDefaults(engine, cacheBytes);
-    const differing = Object.entries(settings).filter(([name, value]) => {
-      return name in current && current[name] !== value;
-    });
-    if (differing.length > 0) changed.set(engine, Object.fromEntries(differing));
-  }
-  return changed;
-}
-
-/**
- * Adds `defaults` to the engines of an experiment file, or of one of its sub-experiments (`parts`).
- * Explicit settings take precedence.
- */
-export function applyEngineDefaults(part: RawSettings, defaults: ChangedDefaults): RawSettings {
-  const engines = [part.engine ?? []].flat().map((entry: unknown) => {
-    const { name, ...own } = (typeof entry === "object" ? entry : { name: entry }) as RawSettings;
-    return { name, ...defaults.get(String(name)), ...own };
-  });
-  const parts = Object.entries((part.parts ?? {}) as Readonly<Record<string, RawSettings>>);
-  const written = parts.map(([name, each]) => [name, applyEngineDefaults(each, defaults)]);
-  return {
-    ...part,
-    ...(engines.length > 0 && { engine: engines }),
-    ...(parts.length > 0 && { parts: Object.fromEntries(written) }),
-  };
-}
-
 /** Returns the engine's defaults that have the same value for all of the given cache sizes. */
-async function loadCommonDefaults(engine: string, caches: readonly number[]): Promise<Settings> {
+export async function loadCommonDefaults(
+  engine: string,
+  caches: readonly number[],
+): Promise<Settings> {
   const { defaults } = await loadEngine(engine);
   const [first = {}, ...others] = caches.map((cacheBytes) => {
     return { ...defaults?.(cacheBytes), ...fitSettingsToCache(engine, cacheBytes) };

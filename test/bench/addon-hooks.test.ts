@@ -59,3 +59,12 @@ test("stored claims and explanations are reported without the add-ons", async ()
   expect(read("report.html")).toContain('id="explanations"');
   expect(read("claims.md")).toContain("holds");
 });
+
+test("a rerun is refused if its add-on is missing", async () => {
+  await runExperiment("");
+  removeAddons();
+  const args = ["run", path.join(root, "out"), "--out", path.join(root, "again")];
+  const { exit, err } = await cliWith(createFakeExecutor(), ...args);
+  expect(err).toContain("`run RESULT` requires an add-on");
+  expect(exit).toBe(64);
+});

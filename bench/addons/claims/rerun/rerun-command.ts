@@ -9,12 +9,7 @@ import type { Command } from "commander";
 import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../../cli/flags/given-flags.ts";
 import { SavedCommand } from "../../../cli/flags/saved-command.ts";
 import type { NextCommand } from "../../../cli/program.ts";
-import {
-  type EarlierResult,
-  refuseAddresses,
-  refuseCode,
-} from "../../../methods/experiment/earlier-result.ts";
-import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
+import type { EarlierResult } from "../../../methods/experiment/earlier-result.ts";
 import { listSettingCode, listUserCode } from "../../../plan/user-code.ts";
 import { parseVariant, SETTING_PATTERN } from "../../../spec/engine-list.ts";
 import { normaliseFlag } from "../../../spec/names.ts";
@@ -23,6 +18,8 @@ import { findWorkloadKind } from "../../../spec/workload-source.ts";
 import { YamlSource } from "../../../spec/yaml-source.ts";
 import { isWorkloadFile } from "../../../system/input/workload-file.ts";
 import { UsageError } from "../../../system/usage.ts";
+import type { ChangedDefaults } from "./changed-defaults.ts";
+import { refuseAddresses, refuseCode } from "./refusals.ts";
 
 /** Commands whose results can be rerun. Other commands may have flags whose values are programs. */
 const RERUNNABLE_COMMANDS = ["choose", "engines", "quorum", "start", "ycsb load", "ycsb run"];

@@ -3,21 +3,14 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { listRunAdvice } from "../../../../reports/text/quorum/run-advice.ts";
 import { requireHook } from "../../../addon-hooks.ts";
-import { createRerunCommand, isCommandResult } from "../../../addons/claims/rerun/rerun-command.ts";
-import { restoreCode } from "../../../addons/claims/rerun/restore-code.ts";
-import { supplyMissing } from "../../../addons/claims/rerun/supply.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import {
   type EarlierResult,
-  listCodeAndAddresses,
   readEarlierResult,
-  refuseAddresses,
-  refuseCode,
 } from "../../../methods/experiment/earlier-result.ts";
 import {
   type ExperimentDetails,
@@ -25,13 +18,12 @@ import {
   prepareExperiment,
 } from "../../../methods/experiment/method.ts";
 import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
-import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
 import { findDefaultCosts } from "../../../run/journal/resume.ts";
-import { checkRepeatFolder, readSavedResult } from "../../../run/journal/row-origins.ts";
+import { readSavedResult } from "../../../run/journal/row-origins.ts";
 import { removeEarlierVerdicts } from "../../../run/lifecycle.ts";
-import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
+import { type Experiment, experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
   findPresetPath,
   formatPresetList,
@@ -49,7 +41,6 @@ import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, addSharedFlags, collect } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
 import { type MeasuringCommand, runMeasuringCommand } from "../../terminal/measuring.ts";
-import { provideNamedEngines } from "../../terminal/named-engines.ts";
 import { suggestAfterComparison, suggestReportStep } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
 import { RunHistories } from "./histories.ts";
@@ -115,6 +106,24 @@ export interface RunCommandAdapter {
     file: string,
     flags: RunFlags,
   ): ExperimentCommand;
+}
+
+export interface ResultRerunner {
+  /** Resolves to the experiment of a result, or to the other command that has measured it. */
+  prepareRerun(
+    context: CliContext,
+    stored: EarlierResult,
+    options: { file: string; flags: RunFlags & { readonly out: string }; command: Command },
+  ): Promise<RerunExperiment | NextCommand>;
+}
+
+interface RerunExperiment {
+  /** With the values of `--supply`, and the paths of its restored code. */
+  readonly earlier: EarlierResult;
+  /** Stands for the text of an experiment file. */
+  readonly text: string;
+  /** Throws UsageError for code and addresses that the user has not allowed. */
+  checkTrust(experiment: Experiment): void;
 }
 
 export function createRunCommand(
@@ -190,51 +199,22 @@ async function dispatch(
   // The file may be refused before its benchmark starts. A result that is the input stays complete.
   const isInput = [out, path.join(out, "result.json")].some((own) => !path.relative(own, file));
   if (flags.dryRun !== true && !isInput) await removeEarlierVerdicts(out);
-  const earlier = prepareRerun(context, file, { ...flags, out });
-  if (earlier !== undefined && !flags.dryRun && flags.store === undefined) {
-    // Only a driver that is built can tell whether its defaults have changed since the result.
-    const isSimulated = earlier.rows.every(({ target }) => target === "sim");
-    // A folder is code, which a result must not build before it is trusted.
-    const engines = Object.keys(earlier.engineDefaults ?? {}).filter(isBuiltInEngine);
-    if (!isSimulated) await provideNamedEngines(context, engines);
+  const stored = readEarlierResult(file);
+  if (stored !== undefined) {
+    refuseShards(flags, "a result");
+    const { prepareRerun } = await requireHook("rerunner", "`run RESULT`");
+    const rerun = await prepareRerun(context, stored, { file, flags: { ...flags, out }, command });
+    return "checkTrust" in rerun ? run(context, file, { ...flags, out }, command, rerun) : rerun;
   }
-  if (earlier !== undefined && isCommandResult(earlier)) {
-    const text = JSON.stringify(earlier.experiment);
-    const defaults = await findChangedDefaults(earlier.engineDefaults);
-    return createRerunCommand(file, earlier, { text, by: command, out, defaults });
-  }
-  const saved =
-    earlier === undefined ? SavedCommand.read(findPresetPath(file) ?? file, command) : undefined;
+  if (flags.supply?.length)
+    throw new UsageError(`--supply is for rerunning a result; write the value into ${file}`);
+  const saved = SavedCommand.read(findPresetPath(file) ?? file, command);
   if (saved !== undefined) refuseShards(flags, "a saved command");
-  return saved ?? run(context, file, { ...flags, out }, command, earlier);
+  return saved ?? run(context, file, { ...flags, out }, command);
 }
 
 function chooseOutFolder({ out }: RunFlags): string {
   return out ?? path.join("results", formatTimestampName(wallClockMs()));
-}
-
-/**
- * Reads the result to rerun, and restores the code embedded in it. Returns undefined if the file is
- * not a result.
- */
-function prepareRerun(context: CliContext, file: string, flags: RunFlags) {
-  const { supply = [] } = flags;
-  const earlier = readEarlierResult(file);
-  if (earlier === undefined && supply.length > 0)
-    throw new UsageError(`--supply is for rerunning a result; write the value into ${file}`);
-  if (earlier === undefined) return undefined;
-  refuseShards(flags, "a result");
-  const out = chooseOutFolder(flags);
-  if (flags.dryRun !== true && !isCommandResult(earlier)) checkRepeatFolder(out, earlier);
-  const complete = supplyMissing(file, earlier, supply);
-  return restoreCode(complete, { isAllowed: flags.allowCode === true, out, show: context.out });
-}
-
-/**
- * Returns the experiment of a result, with the engine defaults that applied when it was recorded.
- */
-async function restoreExperiment({ experiment, engineDefaults }: EarlierResult): Promise<string> {
-  return JSON.stringify(applyEngineDefaults(experiment, await findChangedDefaults(engineDefaults)));
 }
 
 /** Runs every preset that reproduces a published paper's result, each in its own folder. */
@@ -254,13 +234,13 @@ async function run(
   file: string,
   flags: RunFlags,
   command: Command,
-  earlier?: EarlierResult,
+  rerun?: RerunExperiment,
 ): Promise<Exit> {
   const out = chooseOutFolder(flags);
   const { prepare, print, ...presented } = await createExperimentCommand(context, file, command);
-  const experiment = await loadExperiment(file, { ...flags, out }, earlier);
+  const experiment = await loadExperiment(file, { ...flags, out }, rerun);
   const histories = flags.histories === true ? new RunHistories(out) : undefined;
-  return runMeasuringCommand({ ...context, ...(earlier && { earlier }) }, command, {
+  return runMeasuringCommand({ ...context, ...(rerun && { earlier: rerun.earlier }) }, command, {
     ...presented,
     out,
     printsReportPath: true,
@@ -329,15 +309,15 @@ function refuseShards(flags: RunFlags, given: string): void {
 }
 
 /** Reads the experiment of a file or a result, and applies the flags that override it. */
-async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierResult | undefined) {
+async function loadExperiment(file: string, flags: RunFlags, rerun: RerunExperiment | undefined) {
   // The schema requires a workload, so a placeholder is passed; only `repeat` is read here.
   const { repeat } = FIELDS.readSettings(flags, { workload: { name: "of the file" } });
   const experiment = await readExperiment(file, {
     ...(flags.repeat === undefined ? {} : { repeat }),
     store: flags.store,
     costs: flags.costs && normaliseCosts(flags.costs),
-    defaultCosts: findDefaultCosts({ earlier }),
-    ...(earlier && { text: await restoreExperiment(earlier) }),
+    defaultCosts: findDefaultCosts({ earlier: rerun?.earlier }),
+    ...(rerun && { text: rerun.text }),
   });
   const isSimulated = experiment.parts.some(({ targets }) => targets.includes("sim"));
   if (flags.costs !== undefined && !isSimulated) {
@@ -345,11 +325,7 @@ async function loadExperiment(file: string, flags: RunFlags, earlier: EarlierRes
       `--costs applies only to target sim, which ${file} does not use; remove it`,
     );
   }
-  if (earlier !== undefined) {
-    const { code, addresses } = listCodeAndAddresses(experiment);
-    if (flags.store === undefined) refuseAddresses(file, addresses);
-    if (flags.allowCode !== true) refuseCode(code);
-  }
+  rerun?.checkTrust(experiment);
   return experiment;
 }
 
