@@ -28,7 +28,7 @@ export interface ClaimsEvaluator {
   evaluateClaimsFile(file: string, results: readonly Result[]): Promise<Result[]>;
 }
 
-interface PlannedClaims {
+export interface PlannedClaims {
   /** Lines for a dry run. */
   readonly details: readonly string[];
   evaluate(

@@ -84,13 +84,14 @@ test("only a conclusive leader is recommended, or marked as the fastest by start
 test("shows 0 for no device reads, and omits columns that add no information", () => {
   // `opsPerSec` includes the time of pending compactions, and `opsPerSecBusy` does not.
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100, trials: 4 };
-  const noReads = { ...idle, deviceBytesRead: 0 };
-  const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
+  const noReads = { ...idle, deviceBytesReadPerOperation: 0 };
+  const someReads = { ...idle, engine: "some", deviceBytesReadPerOperation: 1000 };
   expect(formatTableCells([noReads, someReads]).costs.slice(-2)).toEqual([
     ["idle", "0 B"],
     ["some", "1000 B"],
   ]);
-  expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).costs).toEqual([]);
+  const fewReads = { ...someReads, deviceBytesReadPerOperation: 0.1 };
+  expect(formatTableCells([noReads, fewReads]).costs).toEqual([]);
   const late = { ...noReads, engine: "late", opsPerSecBusy: 120 };
   expect(formatTableCells([late, noReads]).speed.slice(-2)).toEqual([
     ["late", "90.0", "120", "4"],
