@@ -6,6 +6,7 @@
 import { isNumberWithComma } from "../../engines/quantity.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
+import { createMissingAddonError } from "../addon-hooks.ts";
 import { UsageError } from "../system/usage.ts";
 import type { TargetKind } from "../targets.ts";
 import { explainIssues } from "./explain.ts";
@@ -163,6 +164,7 @@ export class SpecFields {
       if (value === undefined) continue;
       const { targets } = setting;
       if (target !== undefined && targets?.includes(target) === false) {
+        if (targets.length === 0) throw createMissingAddonError(flag);
         const restriction = `${flag} applies only to target ${targets.join(", ")}`;
         throw new UsageError(
           `${restriction}, not to ${target}; remove the flag, or change the target`,

@@ -34,6 +34,7 @@ import {
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
 import { normaliseCosts } from "../../../spec/names.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
+import { isSimulated } from "../../../targets.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
@@ -319,8 +320,8 @@ async function loadExperiment(file: string, flags: RunFlags, rerun: RerunExperim
     defaultCosts: findDefaultCosts({ earlier: rerun?.earlier }),
     ...(rerun && { text: rerun.text }),
   });
-  const isSimulated = experiment.parts.some(({ targets }) => targets.includes("sim"));
-  if (flags.costs !== undefined && !isSimulated) {
+  const hasSimulation = experiment.parts.some(({ targets }) => targets.some(isSimulated));
+  if (flags.costs !== undefined && !hasSimulation) {
     throw new UsageError(
       `--costs applies only to target sim, which ${file} does not use; remove it`,
     );
