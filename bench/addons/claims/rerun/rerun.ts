@@ -5,6 +5,7 @@ import type { ResultRerunner } from "../../../cli/commands/run/command.ts";
 import { provideNamedEngines } from "../../../cli/terminal/named-engines.ts";
 import { listCodeAndAddresses } from "../../../methods/experiment/earlier-result.ts";
 import { checkRepeatFolder } from "../../../run/journal/row-origins.ts";
+import { isSimulated } from "../../../targets.ts";
 import { applyEngineDefaults, findChangedDefaults } from "./changed-defaults.ts";
 import { refuseAddresses, refuseCode } from "./refusals.ts";
 import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
@@ -19,11 +20,10 @@ export const prepareRerun: ResultRerunner["prepareRerun"] = async (context, stor
   const complete = supplyMissing(file, stored, supply);
   const earlier = restoreCode(complete, { isAllowed, out, show: context.out });
   if (!flags.dryRun && store === undefined) {
-    // Only a driver that is built can tell whether its defaults have changed since the result.
-    const isSimulated = earlier.rows.every(({ target }) => target === "sim");
     // A folder is code, which a result must not build before it is trusted.
     const engines = Object.keys(earlier.engineDefaults ?? {}).filter(isBuiltInEngine);
-    if (!isSimulated) await provideNamedEngines(context, engines);
+    // Only a driver that is built can tell whether its defaults have changed since the result.
+    if (!earlier.rows.every(isSimulated)) await provideNamedEngines(context, engines);
   }
   const defaults = await findChangedDefaults(earlier.engineDefaults);
   if (isCommandResult(earlier)) {
