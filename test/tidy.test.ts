@@ -9,6 +9,7 @@ import { findEntryFiles, readCheckout, readText } from "./tidy/checkout.ts";
 import { checkExports } from "./tidy/export-rules.ts";
 import { checkHost, HOST_EXEMPTIONS } from "./tidy/host-rules.ts";
 import {
+  checkAddonImports,
   checkDirections,
   checkFileCycles,
   checkFolderCycles,
@@ -82,6 +83,10 @@ describe("the checkout is tidy", () => {
 
   test("no import cycles between files", () => {
     expectNone(checkFileCycles(parsedFiles));
+  });
+
+  test("the core imports no add-on", () => {
+    expectNone(checkAddonImports(parsedFiles));
   });
 
   test("no import cycles between the folders of bench/ and reports/", () => {

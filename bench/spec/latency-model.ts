@@ -1,6 +1,6 @@
 // Parses `--latency`, which selects a model for inter-node message latency, by name or file.
 
-import { describeKnownFormat } from "../../reports/text/known-formats.ts";
+import { describeKnownFormat } from "../../reports/known-formats.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { LatencyFileError, readLatencies } from "../staleness/latency-file.ts";
 import {

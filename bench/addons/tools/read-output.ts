@@ -7,8 +7,8 @@ import {
   type Format,
   readExternalOutput,
 } from "../../../reports/addons/tools/formats.ts";
+import { describeKnownFormat } from "../../../reports/known-formats.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { describeKnownFormat } from "../../../reports/text/known-formats.ts";
 import { parseChoice, UsageError } from "../../system/usage.ts";
 
 export interface FormatFlags {

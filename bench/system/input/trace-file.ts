@@ -1,7 +1,7 @@
 // Reads the trace file given with `--trace`.
 
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
-import { describeKnownFormat } from "../../../reports/text/known-formats.ts";
+import { describeKnownFormat } from "../../../reports/known-formats.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import { LineSplitter } from "../../../workloads/lines.ts";
 import {

@@ -1,8 +1,8 @@
 // Reads the output of other benchmark tools, whose format is named or recognised by its content.
 
 import { stripVTControlCharacters } from "node:util";
+import { describeKnownFormat } from "../../known-formats.ts";
 import { ReportError } from "../../model/document.ts";
-import { describeKnownFormat } from "../../text/known-formats.ts";
 import { BENCHER } from "./bencher.ts";
 import { CASSANDRA_STRESS } from "./cassandra-stress.ts";
 import { CRITERION } from "./criterion.ts";

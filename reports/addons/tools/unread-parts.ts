@@ -1,7 +1,7 @@
 // Names the parts of an output that look like results, but that its reader did not take.
 
 import { formatFirstNames } from "../../format.ts";
-import { listKnownResults } from "../../text/known-formats.ts";
+import { listKnownResults } from "../../known-formats.ts";
 import { quoteLine, type Reader } from "./reader.ts";
 
 /** A time per operation, a rate, or a time with its spread. */

@@ -8,7 +8,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { loadLatencyModel } from "../../../../bench/spec/latency-model.ts";
 import { readTrace } from "../../../../bench/system/input/trace-file.ts";
 import { readExternalOutput } from "../../../../reports/addons/tools/formats.ts";
-import { describeKnownFormat } from "../../../../reports/text/known-formats.ts";
+import { describeKnownFormat } from "../../../../reports/known-formats.ts";
 import { cli } from "../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-known-formats-"));
