@@ -56,7 +56,7 @@ const CORE_COMMANDS: CommandTable = {
     group: COMMAND_GROUPS.consistency,
     summary: "simulate a cluster with faults, and check its guarantees",
     about: "simulate a cluster with faults in virtual time, and check its guarantees",
-    load: async () => (await import("./commands/sim/command.ts")).createSimCommand,
+    load: async () => (await import("../addons/sim/command.ts")).createSimCommand,
   },
   report: {
     group: COMMAND_GROUPS.share,
@@ -125,7 +125,7 @@ const CORE_COMMANDS: CommandTable = {
   certs: {
     group: COMMAND_GROUPS.cluster,
     about: "create node and client certificates, signed by your own CA",
-    load: async () => (await import("./commands/certs.ts")).createCertsCommand,
+    load: async () => (await import("../addons/certs/command.ts")).createCertsCommand,
   },
   agent: {
     group: COMMAND_GROUPS.cluster,
@@ -136,12 +136,12 @@ const CORE_COMMANDS: CommandTable = {
   verify: {
     group: COMMAND_GROUPS.inspect,
     about: "check every byte of a data folder, without modifying it",
-    load: async () => (await import("./commands/verify.ts")).createVerifyCommand,
+    load: async () => (await import("../addons/repair/verify-command.ts")).createVerifyCommand,
   },
   repair: {
     group: COMMAND_GROUPS.inspect,
     about: "copy all readable records of a damaged data folder to a new one",
-    load: async () => (await import("./commands/repair/command.ts")).createRepairCommand,
+    load: async () => (await import("../addons/repair/repair-command.ts")).createRepairCommand,
   },
 };
 

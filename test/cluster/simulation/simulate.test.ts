@@ -2,7 +2,7 @@
 // with an operation removed, and reporting.
 
 import { expect, test } from "vitest";
-import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
+import { buildSimDocument, formatSimDocument } from "../../../bench/addons/sim/document.ts";
 import { systemTimer } from "../../../bench/measure/time/timer.ts";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import { checkRequestLiveness } from "../../../cluster/simulation/checkers/liveness.ts";

@@ -8,7 +8,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { engineNames, loadEngine, openEngine } from "../../../../engines/registry.ts";
 import { fingerprintFolder } from "../../../support/fingerprint.ts";
-import { cli } from "../run-cli.ts";
+import { cli } from "../../cli/run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const REGISTRY = path.resolve("engines/registry.ts");

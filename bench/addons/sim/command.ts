@@ -3,31 +3,31 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
-import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
-import { keepAll, type PlanSubset } from "../../../../cluster/simulation/shrink.ts";
-import { drawPlan, type SimulationResult } from "../../../../cluster/simulation/simulate.ts";
-import { wallClockMs } from "../../../../engines/storage/machine.ts";
+import type { Scenario } from "../../../cluster/simulation/scenario.ts";
+import { SCENARIOS } from "../../../cluster/simulation/scenarios.ts";
+import { keepAll, type PlanSubset } from "../../../cluster/simulation/shrink.ts";
+import { drawPlan, type SimulationResult } from "../../../cluster/simulation/simulate.ts";
+import { wallClockMs } from "../../../engines/storage/machine.ts";
 import {
   type LedgerRun,
   ledgerRunSchema,
   type SimDocument,
-} from "../../../../reports/model/commands/sim.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { Random } from "../../../../workloads/random.ts";
-import { captureEnvironment } from "../../../doctor/environment.ts";
-import { makeResult } from "../../../measure/result.ts";
-import type { Timer } from "../../../measure/time/timer.ts";
-import { saveReport } from "../../../run/save-report.ts";
-import { WorkThread } from "../../../run/worker/work-thread.ts";
-import { parseCount, parseIndexes, parseTimeIn } from "../../../spec/numbers.ts";
-import { checkFolder } from "../../../system/folders.ts";
-import { readInput } from "../../../system/input/input-file.ts";
-import { shareResult } from "../../../system/redaction.ts";
-import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+} from "../../../reports/model/commands/sim.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { Random } from "../../../workloads/random.ts";
+import type { CliContext } from "../../cli/context.ts";
+import { Interrupt } from "../../cli/terminal/interrupt.ts";
+import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
+import { captureEnvironment } from "../../doctor/environment.ts";
+import { makeResult } from "../../measure/result.ts";
+import type { Timer } from "../../measure/time/timer.ts";
+import { saveReport } from "../../run/save-report.ts";
+import { WorkThread } from "../../run/worker/work-thread.ts";
+import { parseCount, parseIndexes, parseTimeIn } from "../../spec/numbers.ts";
+import { checkFolder } from "../../system/folders.ts";
+import { readInput } from "../../system/input/input-file.ts";
+import { shareResult } from "../../system/redaction.ts";
+import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import {
   buildSimAnswer,
   buildSimDocument,

@@ -13,12 +13,12 @@ import { NODE_ROLE, ROLES } from "../../../cluster/transport/grpc/access.ts";
 import { NODE_NAME } from "../../../cluster/wire/bytes.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
+import type { CliContext } from "../../cli/context.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { readInput } from "../../system/input/input-file.ts";
 import { FILE_KINDS } from "../../system/output/file-kinds.ts";
 import { guardOutputs } from "../../system/output/outputs.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import type { CliContext } from "../context.ts";
 
 const EXAMPLE = `
 Examples:

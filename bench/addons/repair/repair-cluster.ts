@@ -19,16 +19,16 @@ import { syncFile } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import type { RepairedStore } from "../../../engines/verify/repair-store.ts";
 import type { FolderNote, FolderProblem } from "../../../engines/verify/verify-folder.ts";
-import { readFolderMarker } from "./cluster-folder.ts";
-import { parseClusterMark } from "./cluster-mark.ts";
-import { checkOwnershipFiles, findClusterProblems, isClusterFolder } from "./cluster-problems.ts";
+import { readFolderMarker } from "../../stores/cluster/cluster-folder.ts";
+import { parseClusterMark } from "../../stores/cluster/cluster-mark.ts";
 import {
   NODE_LIST_NAME,
   readSettings,
   reconstructNodeList,
   SETTINGS_NAME,
   writeNodes,
-} from "./process-cluster.ts";
+} from "../../stores/cluster/process-cluster.ts";
+import { checkOwnershipFiles, findClusterProblems, isClusterFolder } from "./cluster-problems.ts";
 
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;
 const SKIPPED_FILE = /^LOCK|\.tmp$/;

@@ -7,24 +7,20 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { listDataFiles } from "../../../../engines/storage/file-tree.ts";
-import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
-import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
-import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
-import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
-import { formatBytes, formatCount, quoteShellArg } from "../../../../reports/format.ts";
-import type { RepairDocument } from "../../../../reports/model/commands/repair.ts";
-import {
-  hasLoss,
-  type RepairedCluster,
-  repairFolder,
-} from "../../../stores/cluster/repair-cluster.ts";
-import { DataDir } from "../../../system/data-dir.ts";
-import { checkReadable, warnAboutLeftovers } from "../../../system/folders.ts";
-import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
-import type { CliContext } from "../../context.ts";
-import { Interrupt } from "../../terminal/interrupt.ts";
-import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { listDataFiles } from "../../../engines/storage/file-tree.ts";
+import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { STORE_FORMATS } from "../../../engines/verify/check-store.ts";
+import type { KeyList, Loss } from "../../../engines/verify/losses.ts";
+import { type RepairedStore, repairStore } from "../../../engines/verify/repair-store.ts";
+import { formatBytes, formatCount, quoteShellArg } from "../../../reports/format.ts";
+import type { RepairDocument } from "../../../reports/model/commands/repair.ts";
+import type { CliContext } from "../../cli/context.ts";
+import { Interrupt } from "../../cli/terminal/interrupt.ts";
+import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
+import { DataDir } from "../../system/data-dir.ts";
+import { checkReadable, warnAboutLeftovers } from "../../system/folders.ts";
+import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
+import { hasLoss, type RepairedCluster, repairFolder } from "./repair-cluster.ts";
 
 const EXAMPLE = `
 Examples:

@@ -1,18 +1,18 @@
 // Builds the JSON document of `ringbench sim` from a simulation result, and formats it as text.
 
-import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
-import type { Measures } from "../../../../cluster/simulation/outcome.ts";
-import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
-import { type PlanSubset, selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
+import type { HistoryEvent } from "../../../cluster/checking/history.ts";
+import type { Measures } from "../../../cluster/simulation/outcome.ts";
+import type { Scenario } from "../../../cluster/simulation/scenario.ts";
+import { type PlanSubset, selectPlanSubset } from "../../../cluster/simulation/shrink.ts";
 import type {
   SimulationResult,
   SimulationViolation,
-} from "../../../../cluster/simulation/simulate.ts";
-import { describeFault } from "../../../../cluster/simulation/world/faults.ts";
-import { formatCount } from "../../../../reports/format.ts";
-import type { SimDocument } from "../../../../reports/model/commands/sim.ts";
-import type { Result } from "../../../../reports/model/result.ts";
-import { formatIndexes } from "../../../spec/numbers.ts";
+} from "../../../cluster/simulation/simulate.ts";
+import { describeFault } from "../../../cluster/simulation/world/faults.ts";
+import { formatCount } from "../../../reports/format.ts";
+import type { SimDocument } from "../../../reports/model/commands/sim.ts";
+import type { Result } from "../../../reports/model/result.ts";
+import { formatIndexes } from "../../spec/numbers.ts";
 import type { SimTask } from "./thread.ts";
 
 interface SimInvocation {

@@ -10,9 +10,8 @@ import { decodeRing } from "../../../cluster/ring/encoding.ts";
 import { MARKER_NAME } from "../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../engines/verify/verify-folder.ts";
-import { isDirectory } from "../../system/files.ts";
-import { readFolderMarker } from "./cluster-folder.ts";
-import { parseClusterMark, RING_NAME } from "./cluster-mark.ts";
+import { readFolderMarker } from "../../stores/cluster/cluster-folder.ts";
+import { parseClusterMark, RING_NAME } from "../../stores/cluster/cluster-mark.ts";
 import {
   isCluster,
   NODE_LIST_NAME,
@@ -20,7 +19,8 @@ import {
   readSettings,
   reconstructNodeList,
   SETTINGS_NAME,
-} from "./process-cluster.ts";
+} from "../../stores/cluster/process-cluster.ts";
+import { isDirectory } from "../../system/files.ts";
 
 /**
  * Lists all store folders under a cluster's folder. Manifests count too, because a store may have

@@ -4,8 +4,8 @@ import path from "node:path";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { formatIndexes, parseIndexes } from "../../../../bench/spec/numbers.ts";
-import { newDir } from "../new-dir.ts";
-import { cli, cliAs } from "../run-cli.ts";
+import { newDir } from "../../cli/new-dir.ts";
+import { cli, cliAs } from "../../cli/run-cli.ts";
 
 // Tests `ringbench sim`, the deterministic cluster simulation. In its JSON document:
 // - `figures` holds the metrics: `checked` counts the checks by checker (the checker "answers"
@@ -193,7 +193,7 @@ describe("sim", () => {
   });
 
   function readPlantedExamples(): string[] {
-    const pages = ["docs/cluster/simulation.md", "bench/cli/commands/sim/command.ts"];
+    const pages = ["docs/cluster/simulation.md", "bench/addons/sim/command.ts"];
     return pages.map((page) => {
       const text = fs.readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
       return /sim (--seeds? .*--plant ack-before-durable)/.exec(text)![1]!;

@@ -10,7 +10,7 @@ import { openEngine } from "../../../../engines/registry.ts";
 import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../support/cluster.ts";
 import { fingerprintFolder } from "../../../support/fingerprint.ts";
-import { cli } from "../run-cli.ts";
+import { cli } from "../../cli/run-cli.ts";
 
 const ENGINES = ["hashlog", "lsm", "memory"];
 

@@ -9,17 +9,13 @@ import {
 } from "../../../engines/verify/verify-folder.ts";
 import { formatBytes, formatCount } from "../../../reports/format.ts";
 import type { VerifyDocument } from "../../../reports/model/commands/verify.ts";
+import type { CliContext } from "../../cli/context.ts";
+import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
 import { readFolderMarker } from "../../stores/cluster/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster/cluster-mark.ts";
-import {
-  findClusterProblems,
-  isClusterFolder,
-  listStoreFolders,
-} from "../../stores/cluster/cluster-problems.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
-import type { CliContext } from "../context.ts";
-import { ProgressDisplay } from "../terminal/progress-display.ts";
+import { findClusterProblems, isClusterFolder, listStoreFolders } from "./cluster-problems.ts";
 
 const EXAMPLE = `
 Examples:

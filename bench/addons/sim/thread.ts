@@ -3,26 +3,26 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import type { HistoryEvent, HistoryFunction } from "../../../../cluster/checking/history.ts";
-import type { SeedOutcome } from "../../../../cluster/simulation/outcome.ts";
-import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
-import type { PlanSubset } from "../../../../cluster/simulation/shrink.ts";
+import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
+import type { SeedOutcome } from "../../../cluster/simulation/outcome.ts";
+import { SCENARIOS } from "../../../cluster/simulation/scenarios.ts";
+import type { PlanSubset } from "../../../cluster/simulation/shrink.ts";
 import {
   type ShrinkAttempt,
   type SimulationResult,
   simulate,
-} from "../../../../cluster/simulation/simulate.ts";
-import { systemClock } from "../../../../engines/storage/machine.ts";
-import { countSucceeded } from "../../../../reports/analysis/metrics/latencies.ts";
-import { formatCountWithNoun } from "../../../../reports/format.ts";
-import type { Row } from "../../../../reports/model/result.ts";
-import { Random } from "../../../../workloads/random.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
-import { Recorder } from "../../../measure/record/recorder.ts";
-import { toLatencyFields } from "../../../measure/result.ts";
-import { Outcome } from "../../../measure/target.ts";
-import { serveTasks } from "../../../run/worker/work-thread.ts";
-import { getRingbenchVersion } from "../../../system/package-info.ts";
+} from "../../../cluster/simulation/simulate.ts";
+import { systemClock } from "../../../engines/storage/machine.ts";
+import { countSucceeded } from "../../../reports/analysis/metrics/latencies.ts";
+import { formatCountWithNoun } from "../../../reports/format.ts";
+import type { Row } from "../../../reports/model/result.ts";
+import { Random } from "../../../workloads/random.ts";
+import { OperationKind } from "../../../workloads/workload.ts";
+import { Recorder } from "../../measure/record/recorder.ts";
+import { toLatencyFields } from "../../measure/result.ts";
+import { Outcome } from "../../measure/target.ts";
+import { serveTasks } from "../../run/worker/work-thread.ts";
+import { getRingbenchVersion } from "../../system/package-info.ts";
 
 export interface SimTask {
   /** Name of a scenario. */
