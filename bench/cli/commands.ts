@@ -52,12 +52,6 @@ const CORE_COMMANDS: CommandTable = {
     about: "compare latency, staleness and availability for every R and W",
     load: async () => (await import("./commands/quorum/command.ts")).createQuorumCommand,
   },
-  sim: {
-    group: COMMAND_GROUPS.consistency,
-    summary: "simulate a cluster with faults, and check its guarantees",
-    about: "simulate a cluster with faults in virtual time, and check its guarantees",
-    load: async () => (await import("../addons/sim/command.ts")).createSimCommand,
-  },
   report: {
     group: COMMAND_GROUPS.share,
     about: "rebuild the report of a result, or compare several results",
@@ -122,26 +116,11 @@ const CORE_COMMANDS: CommandTable = {
     about: "print keys and values in key order",
     load: async () => (await import("./commands/key-value.ts")).createScanCommand,
   },
-  certs: {
-    group: COMMAND_GROUPS.cluster,
-    about: "create node and client certificates, signed by your own CA",
-    load: async () => (await import("../addons/certs/command.ts")).createCertsCommand,
-  },
   agent: {
     group: COMMAND_GROUPS.cluster,
     summary: "generate load for `run --agents` on another machine",
     about: "generate load on a running cluster, for `run --agents` on another machine",
     load: async () => (await import("./commands/agent.ts")).createAgentCommand,
-  },
-  verify: {
-    group: COMMAND_GROUPS.inspect,
-    about: "check every byte of a data folder, without modifying it",
-    load: async () => (await import("../addons/repair/verify-command.ts")).createVerifyCommand,
-  },
-  repair: {
-    group: COMMAND_GROUPS.inspect,
-    about: "copy all readable records of a damaged data folder to a new one",
-    load: async () => (await import("../addons/repair/repair-command.ts")).createRepairCommand,
   },
 };
 

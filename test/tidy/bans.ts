@@ -254,8 +254,6 @@ export const BANS: readonly Ban[] = [
         reason: "finds the data of a moved or copied node",
       },
       RUNNING_NODES,
-      { path: "bench/addons/repair/cluster-problems.ts", reason: "inspects a folder for damage" },
-      { path: "bench/addons/repair/repair-cluster.ts", reason: "copies a damaged folder" },
       RUNNER,
       DRIVER_BUILDS,
       CLIENT_HOST,
