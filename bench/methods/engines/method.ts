@@ -2,6 +2,7 @@
 
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
 import { decodeRowHistogram } from "../../../reports/analysis/metrics/latencies.ts";
+import { withProperties } from "../../../reports/analysis/properties.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { ComparedDatabase } from "../../addon-stores.ts";
@@ -183,7 +184,7 @@ async function compare(
 ) {
   const errors: Error[] = [];
   const failed: SkippedEngine[] = [];
-  const { partial, rows, ...outcome } = await measurePlan(plan, scheduler, {
+  const { partial, ...outcome } = await measurePlan(plan, scheduler, {
     execute,
     identify: labels.identify,
     label: labels.label,
@@ -193,6 +194,10 @@ async function compare(
       failed.push({ engine, reason: error.message });
       progress.reportSkipped(`skipping the remaining trials of ${engine}: ${error.message}`);
     },
+  });
+  // The rows in a journal lack the properties, so they are added only now.
+  const rows = outcome.rows.map((row, i) => {
+    return withProperties(row, outcome.runs[i]!.workload.properties);
   });
   const [failure = outcome.failure] = errors;
   const isOnlyLoss = outcome.haveOthersFinished;
