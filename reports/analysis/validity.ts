@@ -3,7 +3,6 @@
 
 import { formatBytes, formatCount } from "../format.ts";
 import type { Row } from "../model/result.ts";
-import { getStore } from "../stored/rows.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./metrics/latencies.ts";
 import { DISK_BYTES, hasWrites, type Metric } from "./metrics/metrics.ts";
@@ -232,11 +231,12 @@ function hasCompactionBacklog({
   });
 }
 
-/** Returns undefined if every run has a value. */
-export function describeMissingMetric(rows: readonly Row[], metric: Metric): string | undefined {
-  const row = rows.find((each) => !Number.isFinite(metric.read(each)));
-  if (row === undefined) return undefined;
-  const isUncounted = getStore(row).engine === "rocksdb-native" && !row.stats.bytesWritten;
-  const fix = isUncounted ? "; rocksdb-native counts its work only with statistics=true" : "";
-  return `a run did not record ${metric.name}${fix}`;
+/** Returns undefined unless an engine's setting would have produced the metric. */
+export function describeUncountedMetric(rows: readonly Row[], metric: Metric): string | undefined {
+  const isStatistic = /^stats\.|^writeAmplification$/.test(metric.name);
+  const isUncounted = rows.some(({ store, stats }) => {
+    return store?.engine === "rocksdb-native" && stats.bytesWritten === undefined;
+  });
+  if (!isStatistic || !isUncounted) return undefined;
+  return `rocksdb-native counts ${metric.name} only with statistics=true`;
 }

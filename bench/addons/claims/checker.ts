@@ -27,7 +27,7 @@ import {
   restoreSamples,
 } from "../../../reports/analysis/statistics/noise.ts";
 import {
-  describeMissingMetric,
+  describeUncountedMetric,
   findRowProblems,
   NO_COST_PROFILE,
 } from "../../../reports/analysis/validity.ts";
@@ -287,8 +287,9 @@ function findObstacle({ rows }: Cell, metric: Metric): Outcome | undefined {
     const { reason, cause, wrongWork } = problem;
     return { ...createUndecided(reason), ...(wrongWork && { failedCheck: cause }) };
   }
-  const missing = describeMissingMetric(rows, metric);
-  return missing === undefined ? undefined : { ...createUndecided(missing), lacks: "metric" };
+  if (rows.every((row) => Number.isFinite(metric.read(row)))) return undefined;
+  const reason = describeUncountedMetric(rows, metric) ?? `a run did not record ${metric.name}`;
+  return { ...createUndecided(reason), lacks: "metric" };
 }
 
 /** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */

@@ -37,7 +37,7 @@ import {
   computeSampleVariance,
 } from "../../../../reports/analysis/statistics/noise.ts";
 import { geometricMean } from "../../../../reports/analysis/statistics/ranking.ts";
-import { describeMissingMetric, findProblem } from "../../../../reports/analysis/validity.ts";
+import { describeUncountedMetric, findProblem } from "../../../../reports/analysis/validity.ts";
 import { formatDigits } from "../../../../reports/format.ts";
 import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
@@ -225,8 +225,8 @@ function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
     return { verdict: "undecided", problem: `${problem.reason}${isBehind ? advice : ""}` };
   }
   const samples = readSamples(rows, metric);
-  const missing = samples.size === 0 && describeMissingMetric(rows, metric);
-  if (missing) return { verdict: "undecided", problem: missing };
+  const uncounted = samples.size === 0 && describeUncountedMetric(rows, metric);
+  if (uncounted) return { verdict: "undecided", problem: uncounted };
   const highest = Math.max(...samples.values());
   const isViolated = metric.limitsEachRun && sign === "<" && highest > limit;
   if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
