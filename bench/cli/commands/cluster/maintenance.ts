@@ -27,7 +27,7 @@ interface NodeReport {
   readonly skipped: readonly string[];
 }
 
-type NodeTask = (admin: AdminClient, node: string) => Promise<NodeReport>;
+type NodeTask = (admin: AdminClient, node: string, survey: MemberSurvey) => Promise<NodeReport>;
 
 export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const repair = new Command("repair")
@@ -52,10 +52,10 @@ async function runOnNodes(
   const { cluster, node, members } = survey.status;
   const reports: NodeReport[] = await Promise.all(
     !isAll
-      ? [target.call((admin) => task(admin, node))]
+      ? [target.call((admin) => task(admin, node, survey))]
       : members.map(async ({ id, address }) => {
           if (survey.down.includes(id)) return { done: [], skipped: [`${id}, which is down`] };
-          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id));
+          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id, survey));
         }),
   );
   const skipped = reports.flatMap((report) => report.skipped).map((text) => `skipped ${text}`);
@@ -66,13 +66,13 @@ async function runOnNodes(
 }
 
 function createRepairTask(context: CliContext, waits: boolean): NodeTask {
-  return async (admin, node) => {
+  return async (admin, node, { down }) => {
     const started = await admin.repair();
     const response = waits ? await waitForRepair(context, admin, node, started) : started;
     const state = waits
       ? "has repaired its replicas"
       : "has started to repair its replicas in the background";
-    return describeRepair(node, response, `${node} ${state}`);
+    return describeRepair(node, response, down, `${node} ${state}`);
   };
 }
 
@@ -141,11 +141,17 @@ async function checkReplicas(
   }
 }
 
-function describeRepair(node: string, response: StartedRepair, started: string): NodeReport {
+function describeRepair(
+  node: string,
+  response: StartedRepair,
+  down: readonly string[],
+  started: string,
+): NodeReport {
   // Registers have no anti-entropy.
   if (response.peers.length === 0) {
+    const skipped = down.map((id) => `all that ${node} shares with ${id}, which is down`);
     const idle = `${node} has nothing to compare: its keys are linearizable, or have one replica`;
-    return { done: [idle], skipped: [] };
+    return { done: [idle], skipped };
   }
   const { peers } = response;
   const compared = [...new Set(peers.filter(({ isUp }) => isUp).map(({ id }) => id))];
