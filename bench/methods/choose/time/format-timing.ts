@@ -11,7 +11,6 @@ import { formatTime } from "../race/rounds.ts";
 import { PROOF_ROUNDS_MAX } from "../tuning/tuning.ts";
 import {
   countStores,
-  estimateClearLeadMs,
   estimateStages,
   estimateTotalMs,
   hasCurve,
@@ -43,9 +42,7 @@ export function formatDuration(questions: readonly PreparedQuestion[], limitMs: 
   const longest = formatTime(Math.min(limitMs, estimateTotalMs(questions, PROOF_ROUNDS_MAX)));
   const total = formatTime(totalMs);
   const noisy = longest === total ? "" : `; up to ${longest} on a noisy machine`;
-  const shortest = formatTime(sum(questions, estimateClearLeadMs));
-  const clear = shortest === total ? "" : `; about ${shortest} if one engine leads clearly`;
-  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}${clear}`;
+  return `about ${total} in total for ${subject}: ${parts.join(", ")}${noisy}`;
 }
 
 function describeSubject(questions: readonly PreparedQuestion[]): string {

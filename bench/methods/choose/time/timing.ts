@@ -240,16 +240,6 @@ export function estimateStages(question: PreparedQuestion, proofRounds = PROOF_R
   };
 }
 
-/** Estimates the time for an answer if one engine leads so far that the first rounds decide. */
-export function estimateClearLeadMs(question: PreparedQuestion): number {
-  const { loadMs, trialsMs, sustainedMs, ...others } = estimateStages(question);
-  if (question.profiles || countStores(question) === 1) return estimateTotalMs([question]);
-  const trialMs = estimateStoreTrialMs(question);
-  const raceMs = Math.min(trialsMs, ROUNDS_MIN * countStores(question) * trialMs);
-  // At least two stores load side by side, and only the leader has a sustained run.
-  return sum(Object.values(others)) + loadMs / 2 + raceMs + sustainedMs / LEADERS_MAX;
-}
-
 export function estimateTotalMs(
   questions: readonly PreparedQuestion[],
   proofRounds?: number,
