@@ -17,7 +17,7 @@ export interface InterruptOptions {
   readonly warn: (line: string) => void;
   readonly clock: Clock;
   /** Source of the signals; the default is the process. */
-  readonly source?: Pick<EventEmitter, "on" | "off">;
+  readonly signalSource?: Pick<EventEmitter, "on" | "off">;
   /** Ends the process; the default is `process.exit`. */
   readonly exit?: (code: Exit) => void;
 }
@@ -31,7 +31,7 @@ export class Interrupt {
 
   constructor(options: InterruptOptions) {
     this.#options = options;
-    this.#source = options.source ?? process;
+    this.#source = options.signalSource ?? process;
     for (const signal of SIGNALS) this.#source.on(signal, this.#onSignal);
   }
 

@@ -10,7 +10,7 @@ function setUp() {
   const exits: number[] = [];
   const interrupt = new Interrupt({
     clock,
-    source,
+    signalSource: source,
     warn: (line) => lines.push(line),
     exit: (code) => exits.push(code),
   });
