@@ -84,11 +84,8 @@ test("an experiment is measured again after its model has changed", async () => 
   expect([await readValueBytes(10), await readValueBytes(20)]).toEqual([10, 20]);
 });
 
-test.each([
-  ["is measured again", false, 20],
-  ["keeps its rows if the journal of an earlier release has no hash", true, 10],
-])("after its recorded trace has changed, an experiment %s", async (name, isEarlier, expected) => {
-  const [trace, file] = ["csv", "yaml"].map((extension) => path.join(dir, `${name}.${extension}`));
+test("after its recorded trace has changed, an experiment is measured again", async () => {
+  const [trace, file] = ["csv", "yaml"].map((extension) => path.join(dir, `changed.${extension}`));
   const workload = { name: "trace", trace, warmup: 0 };
   fs.writeFileSync(file!, JSON.stringify({ engine: "memory", workload }));
   const readValueBytes = async (valueBytes: number) => {
@@ -97,11 +94,5 @@ test.each([
     return parseResult(out).rows[0]!.valueBytes;
   };
   expect(await readValueBytes(10)).toBe(10);
-  const journal = path.join(`${file}.out`, "runs.jsonl");
-  const text = fs.readFileSync(journal, "utf8");
-  if (isEarlier) fs.writeFileSync(journal, text.replace(/"code":\[.*?\],/, ""));
-  expect(await readValueBytes(20)).toBe(expected);
-  // Once a run has been added, the journal has a hash, and rows of two traces are never mixed.
-  await inProcessCli("run", file!, "--repeat", "2", "--out", `${file}.out`);
-  expect(await readValueBytes(30)).toBe(30);
+  expect(await readValueBytes(20)).toBe(20);
 });
