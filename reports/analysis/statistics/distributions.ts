@@ -61,8 +61,17 @@ function findQuantile(
   degreesOfFreedom: number,
   computeP: (value: number) => number,
 ): number {
-  const cache = quantiles.getOrInsertComputed(probability, () => new Map());
-  return cache.getOrInsertComputed(degreesOfFreedom, () => bisectQuantile(probability, computeP));
+  let cache = quantiles.get(probability);
+  if (cache === undefined) {
+    cache = new Map();
+    quantiles.set(probability, cache);
+  }
+  let quantile = cache.get(degreesOfFreedom);
+  if (quantile === undefined) {
+    quantile = bisectQuantile(probability, computeP);
+    cache.set(degreesOfFreedom, quantile);
+  }
+  return quantile;
 }
 
 function bisectQuantile(probability: number, computeP: (value: number) => number): number {

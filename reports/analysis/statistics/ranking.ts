@@ -33,9 +33,8 @@ export function rank<Entry>(
   const comparisons = new Map([...entries.keys()].map((a) => [a, new Map<Entry, Comparison>()]));
   const comparePair = (a: Entry, b: Entry) => {
     const known = comparisons.get(a)!;
-    return known.getOrInsertComputed(b, () =>
-      compare(entries.get(a)!, entries.get(b)!, pairOptions),
-    );
+    if (!known.has(b)) known.set(b, compare(entries.get(a)!, entries.get(b)!, pairOptions));
+    return known.get(b)!;
   };
   const sign = better === "higher" ? -1 : 1;
   const allSamples = [...entries.values()];
