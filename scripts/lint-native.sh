@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the format and the warnings of the C, Rust and Go in engines/drivers/, bench/addons/rivals/programs/ and
+# Checks the format and the warnings of the C, Rust and Go in engines/drivers/, the rivals and
 # the plain programs of scripts/.
 set -eu
 cd "$(dirname "$0")/.."

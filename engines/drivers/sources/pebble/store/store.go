@@ -1,4 +1,4 @@
-// Package store configures Pebble, for the driver and for the rival in bench/rivals/pebble.
+// Package store configures Pebble, for the driver and for its rival (bench/addons/rivals/).
 package store
 
 import (

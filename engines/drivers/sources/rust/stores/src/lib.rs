@@ -1,4 +1,4 @@
-//! Opens and configures the stores, in the same way for their drivers and for bench/rivals.
+//! Opens and configures the stores, in the same way for their drivers and for bench/addons/rivals/.
 
 #[cfg(feature = "fjall")]
 pub mod fjall;
