@@ -134,7 +134,7 @@ export function createGateStarter(
       : planInstallation(repository, plan, type, tarball);
   const [template, values] = plan.script;
   const launcher = renderStarterTemplate("gate-launcher.sh", { home: installation.home });
-  const workflow = renderStarterTemplate("gate-workflow.yml", {
+  const workflow = renderStarterTemplate("gate-workflow.txt", {
     setup: formatSetupSteps(repository, plan),
     install: installation.workflowStep.join("\n        "),
     run: plan.run,
