@@ -533,7 +533,7 @@ describe("`new` fails without writing anything", () => {
 });
 
 // A merge queue waits for every required check, so a workflow without this event blocks it.
-test.each(["engine", "gate"])("the workflow of new %s also runs in a merge queue", (kind) => {
-  const { on } = parse(renderStarterTemplate(`${kind}-workflow.yml`));
+test.each(["engine-workflow.yml", "gate-workflow.txt"])("%s also runs in a merge queue", (name) => {
+  const { on } = parse(renderStarterTemplate(name));
   expect(on).toEqual(expect.arrayContaining(["pull_request", "merge_group"]));
 });
