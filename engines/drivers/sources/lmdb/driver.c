@@ -21,6 +21,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/statvfs.h>
 
 #define QUOTE(number) #number
 #define JOIN_VERSION(major, minor, patch) QUOTE(major) "." QUOTE(minor) "." QUOTE(patch)
@@ -131,6 +132,14 @@ static double to_error(uint8_t *buffer, int status) {
     error = RB_ERROR_LIMIT;
   }
   return rb_fail(buffer, error, mdb_strerror(status));
+}
+
+// A file system may refuse to hand out its last few blocks.
+static int is_disk_full(MDB_env *env) {
+  mdb_filehandle_t fd;
+  struct statvfs disk;
+  if (mdb_env_get_fd(env, &fd) != 0 || fstatvfs(fd, &disk) != 0) return 0;
+  return (uint64_t)disk.f_bavail * disk.f_frsize < 1 << 20;
 }
 
 static double open_session(store *store, int is_first, uint8_t *buffer, double buffer_bytes) {
@@ -342,7 +351,9 @@ static int commit(store *store, const uint8_t *bytes, const rb_write *writes, si
   }
   // After the commit, the map belongs to the next writer (I2).
   if (map != NULL) end_mapped_writes(map);
-  return mdb_txn_commit(txn);
+  status = mdb_txn_commit(txn);
+  // LMDB reports a short write as EIO (mdb_page_flush), although its cause is a full disk.
+  return status == EIO && is_disk_full(store->env) ? ENOSPC : status;
 }
 
 double rb_batch(double handle, const uint8_t *bytes, const rb_write *writes, double count,
