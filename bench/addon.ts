@@ -1,4 +1,4 @@
-// What an add-on can contribute to the core.
+// The commands, targets and hooks that an add-on can contribute to the core.
 //
 // Every process loads the list (addons.ts), including that of each trial. So the `addon.ts` of an
 // add-on has only data and dynamic imports, and its code is loaded when a user asks for it.

@@ -1,4 +1,4 @@
-// What the commands of the core use of this add-on.
+// The functions of this add-on that the commands of the core call.
 
 import type { Databases } from "../../addon-stores.ts";
 import { StoreError } from "../../system/store-error.ts";

@@ -1,4 +1,4 @@
-// What the planner asks about a run on an external database.
+// Answers the planner's questions about a run on an external database.
 
 import type { RunSettings } from "../../plan/combinations.ts";
 import type { Incompatibility } from "../../plan/settings-validator.ts";

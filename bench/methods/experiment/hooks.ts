@@ -1,4 +1,4 @@
-// What add-ons do for an experiment: they evaluate its `claims`, and divide it among machines.
+// The hooks through which add-ons evaluate an experiment's `claims`, and divide it among machines.
 
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";

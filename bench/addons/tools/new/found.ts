@@ -1,4 +1,4 @@
-// What the search for the benchmarks of a repository finds.
+// The results of the search for the benchmarks of a repository.
 
 import type { Format } from "../../../../reports/addons/tools/formats.ts";
 import type { Toolchain } from "../../../cli/commands/new/repository.ts";
