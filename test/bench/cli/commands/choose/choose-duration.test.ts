@@ -15,12 +15,11 @@ async function describePlan(args: string): Promise<string> {
   return out.split("\n")[0]!;
 }
 
-test("the total covers every stage, and a clear lead has a time of its own", async () => {
+test("the total covers every stage", async () => {
   const args = "--engines lsm,hashlog,memory --seconds 30 --memory 1GB,500MB";
   expect(await describePlan(`${args} --compression-ratio 0.5,1`)).toBe(
     "about 4 min in total for 2 configurations x 3 engines: 35 s to load, 2 min of trials, " +
-      "35 s of sustained runs, 45 s for the other memory limits; about 3 min if one engine leads " +
-      "clearly",
+      "35 s of sustained runs, 45 s for the other memory limits",
   );
 });
 
