@@ -1,14 +1,10 @@
 // Hot paths of the built-in engines, and reads through the Level-compatible interface.
 
-import { registerHooks } from "node:module";
 import { tmpdir } from "node:os";
-import type { Engine, EngineModule } from "../../engines/engine.ts";
-import { hashlogModule } from "../../engines/hashlog/hashlog.ts";
+import type { Engine } from "../../engines/engine.ts";
 import { RingbenchLevel } from "../../engines/level/level.ts";
-import { completeOptions } from "../../engines/options.ts";
 import { openEngine } from "../../engines/registry.ts";
 import { KeyIndex } from "../../engines/storage/index/key-index.ts";
-import { systemClock } from "../../engines/storage/machine.ts";
 import {
   createRecordBuffer,
   encodeRecord,
@@ -207,71 +203,6 @@ function createReadBenchmarks(
   ];
 }
 
-const LOGGED = 100_000;
-
-/**
- * Puts at durability `os`, which reach the kernel before they return, and gets from the merged
- * segments of `hashlog`.
- */
-export async function createLogBenchmarks(): Promise<MicroBenchmark[]> {
-  const random = new Random(1);
-  const keys = Array.from({ length: LOGGED }, () => randomKey(random));
-  const open = (name: string): Promise<Engine> => {
-    const dir = new DataDir(tmpdir()).emptyDir(`log-${name}`);
-    return openEngine(name, { dir, durability: "os", cacheBytes: 2 ** 26 });
-  };
-  const benchmarks: MicroBenchmark[] = [];
-  let at = 0;
-  for (const name of ["hashlog", "lsm", "memory"]) {
-    const engine = await open(name);
-    const run = async (): Promise<void> => {
-      for (let i = 0; i < SEEKS; i++) {
-        const done = engine.put(keys[(at = (at + 797) % LOGGED)]!, VALUE);
-        if (done !== undefined) await done;
-      }
-    };
-    benchmarks.push({ name: `${name} put at durability os`, operations: SEEKS, run });
-  }
-  const merged = await open("hashlog");
-  for (const key of keys) await merged.put(key, VALUE);
-  await merged.compact();
-  const run = (): void => {
-    for (let i = 0; i < SEEKS; i++) merged.get(keys[(at = (at + 797) % LOGGED)]!);
-  };
-  return [...benchmarks, { name: "hashlog get after a merge", operations: SEEKS, run }];
-}
-
-const LARGE_VALUES = 3000;
-const LARGE_VALUE = Buffer.alloc(10_000, 7);
-
-/** Reads of large values, which `lsm` stores in separate files. */
-export async function createLargeValueBenchmarks(): Promise<MicroBenchmark[]> {
-  const dir = new DataDir(tmpdir()).emptyDir("values");
-  const engine = await openEngine("lsm", { dir });
-  const keys = Array.from({ length: LARGE_VALUES }, (_, i) => Buffer.from(String(i).padStart(16)));
-  for (const key of keys) await engine.put(key, LARGE_VALUE);
-  await engine.compact();
-  let at = 0;
-  return [
-    {
-      name: "get a 10 kB value",
-      operations: LARGE_VALUES,
-      run() {
-        for (let i = 0; i < LARGE_VALUES; i++) engine.get(keys[(at = (at + 797) % LARGE_VALUES)]!);
-      },
-    },
-    {
-      name: "scan, per 10 kB value",
-      operations: LARGE_VALUES,
-      async run() {
-        const cursor = engine.scan();
-        while ((await cursor.next()) !== undefined);
-        await cursor.close();
-      },
-    },
-  ];
-}
-
 const RECORDS = 20_000;
 const GETS = 5000;
 const NEXT_RECORDS = 1000;
@@ -354,88 +285,4 @@ async function createBaselineBenchmarks(data: DataDir, keys: readonly string[]):
 /** The step is coprime with the number of records, so each get is far from the previous one. */
 function getNextIndex(at: number): number {
   return (at + 7919) % RECORDS;
-}
-
-const CHECKED_RECORDS = 200_000;
-/** Small enough that most runs finish before the process is preempted. */
-const CHECKED_GETS = 50;
-const CHECKSUM_COMPARISON =
-  /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
-
-/** Reads of 100 B values from the page cache, with and without checksum verification. */
-export async function createChecksumBenchmarks(): Promise<MicroBenchmark[]> {
-  const data = new DataDir(tmpdir());
-  const keys = Array.from({ length: CHECKED_RECORDS }, (_, i) => Buffer.from(`${i}`.padStart(16)));
-  const createGetBenchmark = async (
-    name: string,
-    module: EngineModule,
-  ): Promise<MicroBenchmark> => {
-    // The smallest possible cache holds almost none of the records.
-    const engine = await module.open(completeOptions({ dir: data.emptyDir(name), cacheBytes: 1 }));
-    for (const key of keys) await engine.put(key, VALUE);
-    let at = 0;
-    return {
-      name,
-      operations: CHECKED_GETS,
-      run() {
-        for (let i = 0; i < CHECKED_GETS; i++)
-          engine.get(keys[(at = (at + 7919) % CHECKED_RECORDS)]!);
-      },
-    };
-  };
-  return interleave([
-    await createGetBenchmark("hashlog get", hashlogModule),
-    await createGetBenchmark("hashlog get, not verified", await loadHashlogWithoutChecksums()),
-  ]);
-}
-
-/**
- * Interleaves the benchmarks, so that background load affects them equally. Running one of them
- * runs all, in alternating order, and saves the other timings for their next calls.
- */
-function interleave(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
-  const durations: number[][] = benchmarks.map(() => []);
-  const order = [...benchmarks.entries()];
-  const runAll = () => {
-    for (const [i, benchmark] of order.reverse()) {
-      const startNs = systemClock.now();
-      benchmark.run();
-      durations[i]!.push((systemClock.now() - startNs) / 1e6);
-    }
-  };
-  return benchmarks.map((benchmark, i) => ({
-    ...benchmark,
-    run() {
-      if (durations[i]!.length === 0) runAll();
-      return { overriddenDuration: durations[i]!.pop()! };
-    },
-  }));
-}
-
-/** Loads a second copy of `hashlog`, with the checksum comparison removed from its source. */
-async function loadHashlogWithoutChecksums(): Promise<EngineModule> {
-  const query = "?unchecked";
-  const engines = new URL("../../engines/", import.meta.url).href;
-  registerHooks({
-    resolve(specifier, context, next) {
-      const found = next(specifier, context);
-      const { parentURL = "" } = context;
-      const isFromPatchedCopy = parentURL === import.meta.url || parentURL.endsWith(query);
-      return isFromPatchedCopy && found.url.startsWith(engines)
-        ? { ...found, url: found.url + query }
-        : found;
-    },
-    load(url, context, next) {
-      const loaded = next(url, context);
-      if (!url.endsWith(`/record.ts${query}`)) return loaded;
-      const source = String(loaded.source);
-      if (!CHECKSUM_COMPARISON.test(source))
-        throw new Error(
-          "cannot find the checksum comparison in record.ts; update " +
-            "the CHECKSUM_COMPARISON pattern",
-        );
-      return { ...loaded, source: source.replace(CHECKSUM_COMPARISON, "") };
-    },
-  });
-  return (await import("../../engines/hashlog/hashlog.ts")).hashlogModule;
 }

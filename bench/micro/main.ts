@@ -9,12 +9,9 @@ import {
   createVersionBenchmarks,
 } from "./cluster.bench.ts";
 import {
-  createChecksumBenchmarks,
   createDeleteBenchmarks,
   createIndexBenchmarks,
-  createLargeValueBenchmarks,
   createLevelBenchmarks,
-  createLogBenchmarks,
   createLsmReadBenchmarks,
   createRecordBenchmarks,
 } from "./engines.bench.ts";
@@ -24,13 +21,10 @@ import type { MicroBenchmark } from "./micro-benchmark.ts";
 const SUITES: Readonly<Record<string, () => Promise<readonly MicroBenchmark[]>>> = {
   index: createIndexBenchmarks,
   record: createRecordBenchmarks,
-  verifying: createChecksumBenchmarks,
   keys: createKeyBenchmarks,
   histogram: createHistogramBenchmarks,
   deletes: createDeleteBenchmarks,
   tree: createLsmReadBenchmarks,
-  logs: createLogBenchmarks,
-  values: createLargeValueBenchmarks,
   level: createLevelBenchmarks,
   ring: createRingBenchmarks,
   simulation: createSimulationBenchmarks,

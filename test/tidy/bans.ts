@@ -97,10 +97,6 @@ const DELEGATED_GROUP: Exemption = {
   path: "bench/cli/delegated-group.ts",
   reason: "moves the command to a control group",
 };
-const MICRO_THREADS: Exemption = {
-  path: "bench/micro/threads.ts",
-  reason: "compares the performance of two threads with that of two processes",
-};
 const PAUSE_PROBES: Exemption = {
   path: "bench/addons/explain/pause-probes.ts",
   reason: "observes real garbage collections, syncs, event-loop turns and waits for a core",
@@ -258,7 +254,6 @@ export const BANS: readonly Ban[] = [
       DRIVER_BUILDS,
       CLIENT_HOST,
       CLIENT_POOL,
-      MICRO_THREADS,
       GUARD,
       { path: "reports/files/write.ts", reason: "writes reports to disk" },
       { path: "reports/page/page.ts", reason: "reads chart.js from its package" },
@@ -395,7 +390,7 @@ export const BANS: readonly Ban[] = [
         GUARD,
       ],
       { path: "bench/addons/tools/command/", reason: "runs the benchmarks of other tools" },
-      ...[FAULT_COMMANDS, SERVER_NETWORK, MICRO_THREADS, DRIVER_BUILDS, CLIENT_HOST],
+      ...[FAULT_COMMANDS, SERVER_NETWORK, DRIVER_BUILDS, CLIENT_HOST],
       {
         path: "bench/fault-suite/recorded-cycles.ts",
         reason: "traces a writing process with strace",
@@ -467,7 +462,6 @@ export const BANS: readonly Ban[] = [
         path: "bench/agents/generator-thread.ts",
         reason: "is the entry point of a load generator thread",
       },
-      MICRO_THREADS,
       { path: "test/engines/threads/", reason: "tests engines from several threads" },
       GUARD,
       GUARD_TEST,
