@@ -1,6 +1,6 @@
 // Default engine options, and validation of engine-specific settings.
 
-import type { EngineOptions } from "./engine.ts";
+import type { Durability, EngineModule, EngineOptions } from "./engine.ts";
 import { EngineError } from "./errors.ts";
 import { parseEngineSetting } from "./quantity.ts";
 import type { ChoiceSetting, IntegerSetting, SettingSpec, SettingSpecs } from "./setting-specs.ts";
@@ -38,6 +38,17 @@ export function completeOptions(given: OpenEngineOptions): EngineOptions {
       }
     },
   };
+}
+
+/** Throws ENGINE_UNSUPPORTED unless the engine supports the level. */
+export function checkDurability(
+  { name, supports }: Pick<EngineModule, "name" | "supports">,
+  durability: Durability,
+): void {
+  if (supports.durability.includes(durability)) return;
+  const problem = `engine ${name} does not support durability ${durability}`;
+  const levels = supports.durability.join(", ");
+  throw new EngineError("ENGINE_UNSUPPORTED", `${problem}; use one of: ${levels}`);
 }
 
 // The code below validates settings by name and range. Values may also be strings from a command

@@ -22,7 +22,12 @@ import {
 import { type CheckoutState, findCheckoutState } from "./drivers/checkouts.ts";
 import type { Capabilities, Engine, EngineModule } from "./engine.ts";
 import { EngineError } from "./errors.ts";
-import { completeOptions, ENGINE_CACHE_BYTES_DEFAULT, type OpenEngineOptions } from "./options.ts";
+import {
+  checkDurability,
+  completeOptions,
+  ENGINE_CACHE_BYTES_DEFAULT,
+  type OpenEngineOptions,
+} from "./options.ts";
 import { nodeFileSystem } from "./storage/machine.ts";
 import {
   describeMissingFile,
@@ -188,13 +193,7 @@ async function loadLibrary(specifier: string, checkout?: CheckoutState): Promise
 export async function openEngine(name: string, options: OpenEngineOptions): Promise<Engine> {
   const module = await loadEngine(name);
   const durability = options?.durability ?? "os";
-  if (!module.supports.durability.includes(durability)) {
-    throw new EngineError(
-      "ENGINE_UNSUPPORTED",
-      `engine ${module.name} does not support durability ${durability}; use one of: ` +
-        `${module.supports.durability.join(", ")}`,
-    );
-  }
+  checkDurability(module, durability);
   checkOptions(options);
   return module.open(completeOptions({ ...options, durability }));
 }

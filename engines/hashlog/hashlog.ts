@@ -23,11 +23,11 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../engine.ts";
-import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
-import { readSettings } from "../options.ts";
+import { EngineError, ignoreIoErrors } from "../errors.ts";
+import { checkDurability, readSettings } from "../options.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
-import { claimFolder } from "../storage/folder.ts";
+import { openInFolder } from "../storage/folder.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
 import { attachToLog, type FileSlotUpdate } from "../storage/log/log-reader.ts";
 import { LoggedEngine } from "../storage/log/logged-engine.ts";
@@ -74,20 +74,8 @@ export const hashlogModule: EngineModule = {
           "false; remove one of the two settings",
       );
     }
-    if (!CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError(
-        "ENGINE_UNSUPPORTED",
-        `hashlog does not support durability ${options.durability}`,
-      );
-    }
-    const { fileSystem, dir, errorIfMissing } = options;
-    const lock = claimFolder(fileSystem, dir, HASHLOG_IDENTITY, errorIfMissing);
-    try {
-      return new HashLog(options, settings, lock);
-    } catch (error) {
-      lock.release();
-      throw ioError(error, `cannot open ${dir}`, dir);
-    }
+    checkDurability(hashlogModule, options.durability);
+    return openInFolder(options, HASHLOG_IDENTITY, (lock) => new HashLog(options, settings, lock));
   },
   attach: (handle) => attachToLog("hashlog", handle, 1),
 } as const;

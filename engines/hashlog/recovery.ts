@@ -17,16 +17,9 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import { SequenceTable } from "../storage/index/id-table.ts";
 import type { KeyIndex } from "../storage/index/key-index.ts";
-import {
-  getBootId,
-  LOG_HEADER_BYTES,
-  readLogHeader,
-  scanLog,
-  truncateLog,
-} from "../storage/log/log-file.ts";
+import { LOG_HEADER_BYTES, replayLog, truncateLog } from "../storage/log/log-file.ts";
 import {
   checkListed,
-  MANIFEST_NAME,
   type ManifestEntry,
   readListedFiles,
   removeOrphans,
@@ -201,18 +194,10 @@ function recoverSegment(
 ): RecoveredSegment {
   const { fileSystem, dir } = options;
   const filePath = path.join(dir, entry.name);
-  const id = parseSegmentId(entry.name);
-  if (id === undefined)
-    throw corruption(
-      path.join(dir, MANIFEST_NAME),
-      0,
-      `the listed file ${entry.name} is not a segment`,
-    );
-  checkListed(fileSystem, dir, entry);
+  const id = checkListed(options, entry, parseSegmentId);
   const file = openCached(fileSystem, filePath, "write");
   const segment = createEmptySegment(id, slot, file);
   recovery.segments[slot] = segment;
-  const durability = readLogHeader(file, id);
   const found = readHint(fileSystem, dir, id);
   // If the fingerprint does not match, the hint only proves that the segment once had this many
   // intact bytes.
@@ -226,16 +211,8 @@ function recoverSegment(
   if (hint !== undefined) recovery.sequence = Math.max(recovery.sequence, hint.maxSequence);
   const provenBytes = Math.max(found?.coveredBytes ?? 0, entry.sizeBytes ?? 0);
   const from = hint?.coveredBytes ?? LOG_HEADER_BYTES;
-  const scan = {
-    file,
-    fileId: id,
-    from,
-    durability,
-    isLast,
-    provenBytes,
-    bootId: getBootId(fileSystem),
-  };
-  const { end, tornBytes } = scanLog(scan, (buffer, at, offset) => {
+  const log = { file, fileId: id, from, isLast, provenBytes };
+  const { end, tornBytes, durability } = replayLog(fileSystem, log, (buffer, at, offset) => {
     const kind = kindAt(buffer, at);
     if (kind === RecordKind.syncMark) return;
     recovery.scannedRecords++;

@@ -36,10 +36,11 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../engine.ts";
-import { createClosedSnapshotError, createReadOnlyError, EngineError, ioError } from "../errors.ts";
+import { createClosedSnapshotError, createReadOnlyError, EngineError } from "../errors.ts";
+import { checkDurability } from "../options.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
-import { claimFolder } from "../storage/folder.ts";
+import { openInFolder } from "../storage/folder.ts";
 import { countChunkGarbage } from "../storage/garbage.ts";
 import { PREFETCH_KEYS_MAX } from "../storage/index/key-index.ts";
 import { yieldToEventLoop } from "../storage/machine.ts";
@@ -95,23 +96,8 @@ export const lsmModule: EngineModule = {
   async open(options) {
     if (!hasLsmModules(options.settings)) await loadLsmModules(options.settings);
     const settings = readLsmSettings(options);
-    if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError(
-        "ENGINE_UNSUPPORTED",
-        `lsm does not support durability ${options.durability}`,
-      );
-    }
-    const { fileSystem, dir, errorIfMissing } = options;
-    const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
-    const background = runsInline(options)
-      ? new InlineBackground(fileSystem)
-      : new WorkerBackground(options.spreadsWork);
-    try {
-      return new Lsm(options, settings, lock, background);
-    } catch (error) {
-      lock.release();
-      throw ioError(error, `cannot open ${dir}`, dir);
-    }
+    checkDurability(lsmModule, options.durability);
+    return openInFolder(options, LSM_IDENTITY, (lock) => new Lsm(options, settings, lock));
   },
   attach: attachToTree,
 };
@@ -146,12 +132,10 @@ class Lsm implements Engine {
   #closed = false;
 
   /** Throws EngineError, and in that case leaves no files open. */
-  constructor(
-    options: EngineOptions,
-    settings: LsmSettings,
-    lock: FolderLock,
-    background: Background,
-  ) {
+  constructor(options: EngineOptions, settings: LsmSettings, lock: FolderLock) {
+    const background: Background = runsInline(options)
+      ? new InlineBackground(options.fileSystem)
+      : new WorkerBackground(options.spreadsWork);
     this.#options = options;
     this.#settings = settings;
     this.durability = options.durability;

@@ -16,13 +16,7 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import {
-  getBootId,
-  LOG_HEADER_BYTES,
-  readLogHeader,
-  scanLog,
-  truncateLog,
-} from "../storage/log/log-file.ts";
+import { replayLog, truncateLog } from "../storage/log/log-file.ts";
 import {
   checkListed,
   MANIFEST_NAME,
@@ -61,10 +55,6 @@ export interface RecoveredStore {
 function parseFileId(name: string): number | undefined {
   const match = /^(\d{6,10})\.(log|sst|val)$/.exec(name);
   return match === null ? undefined : Number(match[1]);
-}
-
-export function formatLogName(id: number): string {
-  return `${String(id).padStart(6, "0")}.log`;
 }
 
 /**
@@ -108,15 +98,7 @@ class Recovery {
 
   recoverFile(entry: ManifestEntry, isLast: boolean): void {
     const { fileSystem, dir } = this.#options;
-    const id = parseFileId(entry.name);
-    if (id === undefined) {
-      throw corruption(
-        path.join(dir, MANIFEST_NAME),
-        0,
-        `the manifest lists an unexpected file ${entry.name}`,
-      );
-    }
-    checkListed(fileSystem, dir, entry);
+    const id = checkListed(this.#options, entry, parseFileId);
     this.#lastId = Math.max(this.#lastId, id);
     if (entry.name === formatValueFileName(id)) {
       this.#valueFiles.add(id);
@@ -175,26 +157,16 @@ class Recovery {
   }
 
   #recoverLog(file: File, id: number, sizeBytes: number | undefined, isLast: boolean): void {
-    const durability = readLogHeader(file, id);
-    this.#lastDurability = durability;
     const fileBytes = file.sizeSync();
     const image = LogImage.allocate(isLast ? Math.max(this.#imageBytes, fileBytes) : fileBytes);
-    const scan = scanLog(
-      {
-        file,
-        fileId: id,
-        from: LOG_HEADER_BYTES,
-        durability,
-        isLast,
-        provenBytes: sizeBytes ?? 0, // The length that is known to have been intact.
-        bootId: getBootId(this.#options.fileSystem),
-      },
-      (buffer, at, offset, length) => {
-        image.buffer.bytes.set(buffer.bytes.subarray(at, at + length), offset);
-        this.#sequence = Math.max(this.#sequence, readRecordSequence(image, offset));
-        this.#scannedRecords++;
-      },
-    );
+    // `provenBytes` is the length that is known to have been intact.
+    const log = { file, fileId: id, isLast, provenBytes: sizeBytes ?? 0 };
+    const scan = replayLog(this.#options.fileSystem, log, (buffer, at, offset, length) => {
+      image.buffer.bytes.set(buffer.bytes.subarray(at, at + length), offset);
+      this.#sequence = Math.max(this.#sequence, readRecordSequence(image, offset));
+      this.#scannedRecords++;
+    });
+    this.#lastDurability = scan.durability;
     this.#tornBytes = scan.tornBytes;
     const memtable = Memtable.fromRecoveredLog({ id, file }, image, scan.end);
     this.#memtables.push({ memtable, endOffset: scan.end });

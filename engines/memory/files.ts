@@ -14,7 +14,7 @@ import type { EngineOptions } from "../engine.ts";
 import { ioError } from "../errors.ts";
 import { addToCache, openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
+import { createLogFile, formatLogName, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
 import { writeManifest } from "../storage/manifest.ts";
 
@@ -45,10 +45,6 @@ const FILE_NAME_PATTERN = /^(\d{6,9})\.(snap|log)$/;
 
 export function formatSnapshotName(id: number): string {
   return `${String(id).padStart(6, "0")}.snap`;
-}
-
-function formatLogName(id: number): string {
-  return `${String(id).padStart(6, "0")}.log`;
 }
 
 export function isLogName(name: string): boolean {

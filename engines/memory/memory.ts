@@ -23,11 +23,11 @@ import {
   type Snapshot,
   type VerifyReport,
 } from "../engine.ts";
-import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
-import { readSettings } from "../options.ts";
+import { ignoreIoErrors } from "../errors.ts";
+import { checkDurability, readSettings } from "../options.ts";
 import { writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
-import { claimFolder, type FolderIdentity } from "../storage/folder.ts";
+import { type FolderIdentity, openInFolder } from "../storage/folder.ts";
 import type { HotUpdate } from "../storage/hot/hot-values.ts";
 import type { BatchReader } from "../storage/index/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
@@ -56,20 +56,9 @@ export const memoryModule: EngineModule = {
   defaults: () => readSettings("memory", {}, MEMORY_SETTINGS),
   async open(options) {
     const settings = readSettings("memory", options.settings, MEMORY_SETTINGS);
-    if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError(
-        "ENGINE_UNSUPPORTED",
-        `engine memory does not support durability ${options.durability}`,
-      );
-    }
-    const { fileSystem, dir, errorIfMissing } = options;
-    const lock = claimFolder(fileSystem, dir, MEMORY_IDENTITY, errorIfMissing);
-    try {
-      return new MemoryEngine(options, settings, lock);
-    } catch (error) {
-      lock.release();
-      throw ioError(error, `cannot open ${dir}`, dir);
-    }
+    checkDurability(memoryModule, options.durability);
+    const open = (lock: FolderLock) => new MemoryEngine(options, settings, lock);
+    return openInFolder(options, MEMORY_IDENTITY, open);
   },
   attach: (handle) => {
     const { memoryBytes } = readSettings("memory", handle.options.settings, MEMORY_SETTINGS);

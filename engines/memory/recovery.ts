@@ -12,21 +12,13 @@
 
 import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
-import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { HotValues } from "../storage/hot/hot-values.ts";
 import { SequenceTable } from "../storage/index/id-table.ts";
 import type { KeyIndex } from "../storage/index/key-index.ts";
-import {
-  getBootId,
-  LOG_HEADER_BYTES,
-  readLogHeader,
-  scanLog,
-  truncateLog,
-} from "../storage/log/log-file.ts";
+import { LOG_HEADER_BYTES, replayLog, truncateLog } from "../storage/log/log-file.ts";
 import {
   checkListed,
-  MANIFEST_NAME,
   type ManifestEntry,
   readListedFiles,
   removeOrphans,
@@ -140,31 +132,14 @@ function truncateAndSyncLogs(files: readonly StoreFile[]): void {
 /** Step 2 for one file. */
 function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): void {
   const { fileSystem, dir } = recovery.options;
-  const id = parseStoreFileId(entry.name);
-  if (id === 0)
-    throw corruption(
-      path.join(dir, MANIFEST_NAME),
-      0,
-      `the manifest lists an unexpected file ${entry.name}`,
-    );
-  checkListed(fileSystem, dir, entry);
+  const id = checkListed(recovery.options, entry, parseStoreFileId);
   const file = openCached(fileSystem, path.join(dir, entry.name), "write");
   const stored = recovery.table.add(id, entry.name, file, LOG_HEADER_BYTES);
   recovery.files.push(stored);
-  const durability = readLogHeader(file, id);
   // The length that the manifest guarantees: invalid bytes before it are corruption, not a torn
   // tail.
-  const provenBytes = entry.sizeBytes ?? 0;
-  const scan = {
-    file,
-    fileId: id,
-    from: LOG_HEADER_BYTES,
-    durability,
-    isLast,
-    provenBytes,
-    bootId: getBootId(fileSystem),
-  };
-  const { end, tornBytes } = scanLog(scan, (buffer, at, offset) =>
+  const log = { file, fileId: id, isLast, provenBytes: entry.sizeBytes ?? 0 };
+  const { end, tornBytes, durability } = replayLog(fileSystem, log, (buffer, at, offset) =>
     applyRecord(recovery, stored, buffer, at, offset),
   );
   stored.sizeBytes = end;

@@ -30,7 +30,7 @@ import {
   ioError,
   NativeWriteError,
 } from "../errors.ts";
-import { completeOptions } from "../options.ts";
+import { checkDurability, completeOptions } from "../options.ts";
 import type { ScanBounds } from "../scan.ts";
 import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, makeFolder } from "../storage/folder.ts";
@@ -62,18 +62,12 @@ export interface NativeFolder {
 
 /** Checks the durability level, claims the folder and creates its data folder. */
 export function claimNativeFolder(
-  { name, supports }: Pick<EngineModule, "name" | "supports">,
+  module: Pick<EngineModule, "name" | "supports">,
   options: EngineOptions,
 ): NativeFolder {
-  if (!supports.durability.includes(options.durability)) {
-    throw new EngineError(
-      "ENGINE_UNSUPPORTED",
-      `engine ${name} does not support durability ${options.durability}; use ` +
-        `${supports.durability.join(", ")}`,
-    );
-  }
+  checkDurability(module, options.durability);
   const { fileSystem, dir } = options;
-  const lock = claimFolder(fileSystem, dir, createIdentity(name), options.errorIfMissing);
+  const lock = claimFolder(fileSystem, dir, createIdentity(module.name), options.errorIfMissing);
   const dataDir = path.join(dir, "data");
   const isNew = !fileSystem.existsSync(dataDir);
   try {

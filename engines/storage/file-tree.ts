@@ -1,7 +1,7 @@
 // Lists the files in a folder tree, using a FileSystem, which can list names but has no `stat`.
 
 import path from "node:path";
-import { type FileSystem, withFile } from "./filesystem.ts";
+import { type FileSystem, readFileSize, withFile } from "./filesystem.ts";
 import { SEAL_NAME } from "./folder.ts";
 
 /** Matches the folder's lock files and its seal, which hold no data. */
@@ -23,7 +23,7 @@ export function listDataFiles(fileSystem: FileSystem, dir: string): string[] {
 export function measureFiles(fileSystem: FileSystem, dir: string): Record<string, number> {
   const measure = (name: string): number => {
     try {
-      return withFile(fileSystem, name, "read", (file) => file.sizeSync());
+      return readFileSize(fileSystem, name);
     } catch {
       return 0;
     }

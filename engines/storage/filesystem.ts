@@ -137,6 +137,10 @@ export function withFile<T>(
   }
 }
 
+export function readFileSize(fileSystem: Pick<FileSystem, "openSync">, path: string): number {
+  return withFile(fileSystem, path, "read", (file) => file.sizeSync());
+}
+
 /** Makes the content of an existing file durable. */
 export function syncFile(fileSystem: Pick<FileSystem, "openSync">, path: string): void {
   withFile(fileSystem, path, "write", (file) => file.syncSync());

@@ -11,6 +11,7 @@
 // files, is rejected without being modified.
 
 import path from "node:path";
+import type { EngineOptions } from "../engine.ts";
 import { corruption, EngineError, ioError } from "../errors.ts";
 import { type FileSystem, type FolderLock, LOCK_NAME, withFile } from "./filesystem.ts";
 import { checksumBytes } from "./record.ts";
@@ -65,6 +66,21 @@ export function claimFolder(
     }
     return lock;
   } catch (error) {
+    throw ioError(error, `cannot open ${dir}`, dir);
+  }
+}
+
+/** Claims the folder, and passes its lock to `open`. The lock is released if `open` throws. */
+export function openInFolder<T>(
+  { fileSystem, dir, errorIfMissing }: EngineOptions,
+  identity: FolderIdentity,
+  open: (lock: FolderLock) => T,
+): T {
+  const lock = claimFolder(fileSystem, dir, identity, errorIfMissing);
+  try {
+    return open(lock);
+  } catch (error) {
+    lock.release();
     throw ioError(error, `cannot open ${dir}`, dir);
   }
 }

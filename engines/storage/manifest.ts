@@ -14,7 +14,7 @@
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { corruption } from "../errors.ts";
-import type { FileSystem } from "./filesystem.ts";
+import { type FileSystem, readFileSize } from "./filesystem.ts";
 import { replaceFile } from "./folder.ts";
 import { LOG_HEADER_BYTES } from "./log/log-file.ts";
 import { checksumBytes } from "./record.ts";
@@ -83,10 +83,7 @@ export function readListedFiles(
   const entries = readManifest(fileSystem, dir);
   if (entries !== undefined) return entries;
   for (const name of fileSystem.listSync(dir).filter(isDataFile)) {
-    const file = fileSystem.openSync(path.join(dir, name), "read");
-    const sizeBytes = file.sizeSync();
-    file.closeSync();
-    if (sizeBytes > LOG_HEADER_BYTES) {
+    if (readFileSize(fileSystem, path.join(dir, name)) > LOG_HEADER_BYTES) {
       throw corruption(
         path.join(dir, MANIFEST_NAME),
         0,
@@ -97,17 +94,29 @@ export function readListedFiles(
   return [];
 }
 
-/** Throws ENGINE_CORRUPTION if a listed file is missing or has the wrong length. */
-export function checkListed(fileSystem: FileSystem, dir: string, entry: ManifestEntry): void {
+/**
+ * Returns the id of a listed file. Throws ENGINE_CORRUPTION if the file is not one of the engine's,
+ * is missing, or has the wrong length.
+ *
+ * @param parseId returns 0 or undefined for the name of any other file
+ */
+export function checkListed(
+  { fileSystem, dir }: EngineOptions,
+  entry: ManifestEntry,
+  parseId: (name: string) => number | undefined,
+): number {
+  const id = parseId(entry.name);
+  if (!id) {
+    const problem = `the manifest lists an unexpected file ${entry.name}`;
+    throw corruption(path.join(dir, MANIFEST_NAME), 0, problem);
+  }
   const file = path.join(dir, entry.name);
   if (!fileSystem.existsSync(file)) {
     throw corruption(file, 0, "the file is listed in the manifest, but missing");
   }
-  if (entry.sizeBytes === undefined) return;
-  const opened = fileSystem.openSync(file, "read");
-  const sizeBytes = opened.sizeSync();
-  opened.closeSync();
-  if (sizeBytes === entry.sizeBytes) return;
+  if (entry.sizeBytes === undefined) return id;
+  const sizeBytes = readFileSize(fileSystem, file);
+  if (sizeBytes === entry.sizeBytes) return id;
   const at = Math.min(sizeBytes, entry.sizeBytes);
   throw corruption(
     file,

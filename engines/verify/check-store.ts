@@ -12,7 +12,7 @@
 
 import path from "node:path";
 import type { EngineOptions, VerifyProblem, VerifyReport } from "../engine.ts";
-import { corruption, EngineError } from "../errors.ts";
+import { EngineError } from "../errors.ts";
 import { checkHintFiles, readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
 import { LIVE_NAME } from "../hashlog/live-file.ts";
 import { HASHLOG_IDENTITY } from "../hashlog/segments.ts";
@@ -21,14 +21,7 @@ import { OfflineTableVerifier } from "../lsm/verify.ts";
 import { MEMORY_IDENTITY } from "../memory/memory.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import {
-  getBootId,
-  LOG_HEADER_BYTES,
-  LogWindow,
-  readLogHeader,
-  scanLog,
-  truncateLog,
-} from "../storage/log/log-file.ts";
+import { LOG_HEADER_BYTES, LogWindow, replayLog, truncateLog } from "../storage/log/log-file.ts";
 import {
   checkListed,
   MANIFEST_NAME,
@@ -168,14 +161,7 @@ class StoreCheck {
   /** Steps 1 and 2 for one file. */
   async #checkFile(entry: ManifestEntry, isLast: boolean): Promise<void> {
     const { fileSystem, dir } = this.#options;
-    const id = this.#parseFileId(entry.name);
-    if (id === 0)
-      throw corruption(
-        path.join(dir, MANIFEST_NAME),
-        0,
-        `the manifest lists ${entry.name}, which is not a data file of this engine`,
-      );
-    checkListed(fileSystem, dir, entry);
+    const id = checkListed(this.#options, entry, (name) => this.#parseFileId(name));
     const file = fileSystem.openSync(path.join(dir, entry.name), "read");
     // An asynchronous read, so that other work can run.
     await file.read(new Uint8Array(1), 0, 1, 0);
@@ -189,23 +175,16 @@ class StoreCheck {
       this.#bytesChecked += file.sizeSync();
       return;
     }
-    const durability = readLogHeader(file, id);
     // A hint file (a segment's key index) is only published after the part that it covers is
     // synced.
     const mayHaveHint = this.#isHashlog && entry.sizeBytes === undefined;
     // The length that is known to have been synced: invalid bytes before it are not a torn tail.
     const provenBytes =
       entry.sizeBytes ?? (mayHaveHint ? (readHintCoveredBytes(fileSystem, dir, id) ?? 0) : 0);
-    const scan = {
-      file,
-      fileId: id,
-      from: LOG_HEADER_BYTES,
-      durability,
-      isLast,
-      provenBytes,
-      bootId: getBootId(fileSystem),
-    };
-    const { records, end } = scanLog(scan, (buffer, at) => this.#countRecord(buffer, at));
+    const log = { file, fileId: id, isLast, provenBytes };
+    const { records, end } = replayLog(fileSystem, log, (buffer, at) =>
+      this.#countRecord(buffer, at),
+    );
     this.#logs.push({ file, end });
     this.#recordsChecked += records;
     this.#bytesChecked += end;

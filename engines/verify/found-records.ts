@@ -30,12 +30,11 @@ import { getValueFilePath } from "../lsm/table/value-file.ts";
 import { ValueReader } from "../lsm/table/value-reader.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import {
-  getBootId,
   LOG_HEADER_BYTES,
   LogWindow,
   readLogHeader,
   readRecordLength,
-  scanLog,
+  replayLog,
 } from "../storage/log/log-file.ts";
 import {
   hashKey,
@@ -223,12 +222,10 @@ class LogSalvager {
     const { path: filePath, id, sizeBytes } = this.#file;
     const hinted = () => readHintCoveredBytes(this.#fileSystem, path.dirname(filePath), id) ?? 0;
     return unlessDamaged(() => {
-      const durability = readLogHeader(this.#opened, id);
       // The length that is known to have been synced: invalid bytes before it are not a torn tail.
       const provenBytes = sizeBytes ?? hinted();
-      const scan = { file: this.#opened, fileId: id, from: LOG_HEADER_BYTES, durability };
-      const bootId = getBootId(this.#fileSystem);
-      const { end } = scanLog({ ...scan, isLast: true, provenBytes, bootId }, () => {});
+      const log = { file: this.#opened, fileId: id, isLast: true, provenBytes };
+      const { end } = replayLog(this.#fileSystem, log, () => {});
       return this.#hasRecordAfter(end) ? undefined : end;
     });
   }

@@ -67,6 +67,10 @@ const FORMAT = 1;
 const CHECKSUMMED_WORDS = LOG_HEADER_BYTES / 4 - 1;
 const BOOT_ID_WORD = 4;
 
+export function formatLogName(id: number): string {
+  return `${String(id).padStart(6, "0")}.log`;
+}
+
 /** Creates a log file with its header, durably. If it throws, no file is left open. */
 export function createLogFile(
   fileSystem: FileSystem,
@@ -197,6 +201,17 @@ export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanR
   const tornBytes = offset === window.sizeBytes ? 0 : Math.max(0, window.dataEnd - offset);
   window.release();
   return { end: offset, tornBytes, records };
+}
+
+/** Reads the header of a log, and scans it as `scanLog` does: by default from its first record. */
+export function replayLog(
+  fileSystem: FileSystem,
+  log: Pick<LogScanOptions, "file" | "fileId" | "isLast" | "provenBytes"> & { from?: number },
+  visit: RecordVisitor,
+): LogScanResult & { readonly durability: Durability } {
+  const durability = readLogHeader(log.file, log.fileId);
+  const options = { from: LOG_HEADER_BYTES, ...log, durability, bootId: getBootId(fileSystem) };
+  return { ...scanLog(options, visit), durability };
 }
 
 /** Implements step 3: throws unless a crash can explain the bytes from `offset` on. */
