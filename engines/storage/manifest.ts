@@ -125,12 +125,15 @@ export function checkListed(
   );
 }
 
-/** Removes the remains of a crash: temporary files, and those that `isOrphan` accepts. */
-export function removeOrphans(
+/** Lists the remains of a crash: temporary files, and those that `isOrphan` accepts. */
+export function listOrphans(
   { fileSystem, dir }: EngineOptions,
   isOrphan: (name: string) => boolean,
-): void {
-  for (const name of fileSystem.listSync(dir)) {
-    if (name.endsWith(".tmp") || isOrphan(name)) fileSystem.removeSync(path.join(dir, name));
-  }
+): string[] {
+  const names = fileSystem.listSync(dir).filter((name) => name.endsWith(".tmp") || isOrphan(name));
+  return names.map((name) => path.join(dir, name));
+}
+
+export function removeOrphans(options: EngineOptions, isOrphan: (name: string) => boolean): void {
+  for (const file of listOrphans(options, isOrphan)) options.fileSystem.removeSync(file);
 }

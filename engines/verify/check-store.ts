@@ -6,8 +6,7 @@
 //     If the manifest itself is damaged, the files are found as for a repair (store-files.ts).
 //  2. Each log is scanned, and each table read block by block. Only the last log may have a torn
 //     tail.
-//  3. In an intact store, files are truncated and removed as on opening. The caller provides an
-//     overlay file system, which records these changes.
+//  3. In an intact store, the tail and the files that the next open would remove are listed.
 //  4. Live keys are counted (live-keys.ts).
 
 import path from "node:path";
@@ -21,13 +20,13 @@ import { OfflineTableVerifier } from "../lsm/verify.ts";
 import { MEMORY_IDENTITY } from "../memory/memory.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import { LOG_HEADER_BYTES, LogWindow, replayLog, truncateLog } from "../storage/log/log-file.ts";
+import { LOG_HEADER_BYTES, LogWindow, replayLog } from "../storage/log/log-file.ts";
 import {
   checkListed,
+  listOrphans,
   MANIFEST_NAME,
   type ManifestEntry,
   readListedFiles,
-  removeOrphans,
 } from "../storage/manifest.ts";
 import {
   keyLengthAt,
@@ -54,17 +53,23 @@ export const STORE_FORMATS: readonly StoreFormat[] = [
   { identity: LSM_IDENTITY, dataFile: /^(\d{6,10})\.(?:log|sst|val)$/ },
 ];
 
-interface CheckedLog {
+export interface CheckedLog {
   readonly file: File;
   /** The offset after the last complete record. */
   readonly end: number;
+  /** The length of the incomplete record after `end`, without preallocated space. */
+  readonly tornBytes: number;
 }
 
-export interface StoreReport extends VerifyReport {
+interface StoreReport extends VerifyReport {
   /** Undefined when the store is damaged. */
   readonly liveRecords: number | undefined;
   /** Damage in optional files, such as hint files, which only speed up opening. */
   readonly sideProblems: readonly VerifyProblem[];
+  /** The files that the next open would remove; none in a damaged store. */
+  readonly orphans: readonly string[];
+  /** The log that the next open would truncate, if any. */
+  readonly tornLog: CheckedLog | undefined;
 }
 
 /**
@@ -108,11 +113,7 @@ class StoreCheck {
     const side = this.#isHashlog
       ? checkHintFiles(fileSystem, dir, isIntact ? listed : undefined)
       : { problems: [], keys: undefined };
-    let liveRecords: number | undefined;
-    if (isIntact) {
-      this.#simulateRecovery(listed);
-      liveRecords = this.#countLive();
-    }
+    const liveRecords = isIntact ? this.#countLive() : undefined;
     const sideProblems = [...side.problems];
     if (isIntact && side.keys !== undefined && side.keys !== liveRecords) {
       const message = `the file lists ${side.keys} keys, but the store has ${liveRecords}`;
@@ -125,6 +126,8 @@ class StoreCheck {
       liveRecords,
       problems: this.#problems,
       sideProblems,
+      orphans: isIntact ? this.#listOrphans(listed) : [],
+      tornLog: isIntact ? this.#logs.find(({ tornBytes }) => tornBytes > 0) : undefined,
     };
   }
 
@@ -182,10 +185,10 @@ class StoreCheck {
     const provenBytes =
       entry.sizeBytes ?? (mayHaveHint ? (readHintCoveredBytes(fileSystem, dir, id) ?? 0) : 0);
     const log = { file, fileId: id, isLast, provenBytes };
-    const { records, end } = replayLog(fileSystem, log, (buffer, at) =>
+    const { records, end, tornBytes } = replayLog(fileSystem, log, (buffer, at) =>
       this.#countRecord(buffer, at),
     );
-    this.#logs.push({ file, end });
+    this.#logs.push({ file, end, tornBytes });
     this.#recordsChecked += records;
     this.#bytesChecked += end;
   }
@@ -204,12 +207,10 @@ class StoreCheck {
     );
   }
 
-  /** Step 3: truncates a torn tail and removes orphan files, as opening the store would. */
-  #simulateRecovery(listed: readonly ManifestEntry[]): void {
-    const last = this.#logs.at(-1);
-    if (last !== undefined) truncateLog(last.file, last.end);
+  /** Step 3: lists the files that opening the store would remove. */
+  #listOrphans(listed: readonly ManifestEntry[]): string[] {
     const names = new Set(listed.map(({ name }) => name));
-    removeOrphans(this.#options, (name) => {
+    return listOrphans(this.#options, (name) => {
       const log = name.replace(/\.hint$/, ".log");
       return name === LIVE_NAME || (this.#parseFileId(log) > 0 && !names.has(log));
     });

@@ -17,7 +17,7 @@ import type { Engine } from "../engine.ts";
 import { EngineError, ioError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { loadEngine } from "../registry.ts";
-import { type FileSystem, LOCK_NAME } from "../storage/filesystem.ts";
+import type { FileSystem } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, MARKER_NAME } from "../storage/folder.ts";
 import { compareKeys } from "../storage/keys.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../storage/machine.ts";
@@ -26,9 +26,8 @@ import { STORE_FORMATS } from "./check-store.ts";
 import { type Gap, type KeyRange, type ScannedRange, scanDamagedFile } from "./found-records.ts";
 import { type KeyList, type LocatedGap, type Loss, Losses, type Suspects } from "./losses.ts";
 import { NewestRecords } from "./newest-records.ts";
-import { OverlayFileSystem } from "./overlay.ts";
 import { listStoreFiles, type StoreFile } from "./store-files.ts";
-import { createTolerantFileSystem } from "./tolerant-files.ts";
+import { TolerantFileSystem } from "./tolerant-files.ts";
 import { type FolderNote, getStoreFormat, readMarker } from "./verify-folder.ts";
 
 export interface RepairNote extends FolderNote {
@@ -78,37 +77,21 @@ const SETTINGS: Readonly<Record<string, Record<string, number>>> = {
  */
 export async function repairStore(options: RepairOptions): Promise<RepairedStore> {
   const { dir, fileSystem = nodeFileSystem, onRead = () => {} } = options;
-  const lockFile = path.join(dir, LOCK_NAME);
-  const hadLockFile = fileSystem.existsSync(lockFile);
-  const overlay = new OverlayFileSystem(
-    createTolerantFileSystem(fileSystem),
-    (_file, _at, length) => {
-      onRead(length);
-    },
-  );
+  using files = new TolerantFileSystem(fileSystem, (_file, _at, length) => onRead(length));
   try {
-    const { identity, problem } = identify(overlay, dir, options.engine);
-    const hasValidMarker = problem === undefined;
-    const lock = hasValidMarker ? claimFolder(overlay, dir, identity, true) : overlay.lockSync(dir);
-    try {
-      const repair = new StoreRepair(overlay, options);
-      if (problem !== undefined) {
-        repair.notes.push({ file: path.join(dir, MARKER_NAME), message: problem });
-      }
-      const repaired = await repair.run(identity.engine);
-      if (hadLockFile || !fileSystem.existsSync(lockFile)) return repaired;
-      throw new EngineError(
-        "ENGINE_LOCKED",
-        `${dir} was opened while it was being read; close the store and retry`,
-      );
-    } finally {
-      lock.release();
+    const { identity, problem } = identify(files, dir, options.engine);
+    const repair = new StoreRepair(files, options);
+    if (problem === undefined) claimFolder(files, dir, identity, true);
+    else {
+      files.lockSync(dir);
+      repair.notes.push({ file: path.join(dir, MARKER_NAME), message: problem });
     }
+    const repaired = await repair.run(identity.engine);
+    files.checkStillClosed(dir);
+    return repaired;
   } catch (error) {
     if (options.signal?.aborted === true) throw error;
     throw ioError(error, `cannot repair ${dir}`, dir);
-  } finally {
-    overlay.close();
   }
 }
 

@@ -3,8 +3,8 @@
 // Steps:
 //  1. The marker file identifies the engine; the lock, if there is one, ensures that the folder is
 //     not open.
-//  2. Every file of the store is checked on an overlay (check-store.ts). Recovery changes only the
-//     overlay, and the changes that the next open would make are reported as notes.
+//  2. Every file of the store is checked (check-store.ts). The changes that the next open would
+//     make are reported as notes.
 //  3. Parts of files that no step has read are reported.
 
 import path from "node:path";
@@ -13,13 +13,12 @@ import { EngineError, ioError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { listBuiltInEngines } from "../registry.ts";
 import { listDataFiles } from "../storage/file-tree.ts";
-import { type FileSystem, LOCK_NAME, withFile } from "../storage/filesystem.ts";
+import { type FileSystem, readFileSize } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, MARKER_NAME, readIdentity } from "../storage/folder.ts";
-import { LogWindow } from "../storage/log/log-file.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { MANIFEST_NAME } from "../storage/manifest.ts";
-import { checkStore, STORE_FORMATS, type StoreFormat, type StoreReport } from "./check-store.ts";
-import { type OverlayChange, OverlayFileSystem } from "./overlay.ts";
+import { type CheckedLog, checkStore, STORE_FORMATS, type StoreFormat } from "./check-store.ts";
+import { ReadOnlyFileSystem } from "./read-only-files.ts";
 import { isDataFile } from "./store-files.ts";
 
 const FOLDER_ADVICE = "use the data folder of an engine, a node or a cluster";
@@ -86,43 +85,31 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
   const store = getStoreFormat(dir, identity.engine);
   const coverage = new Coverage();
   const totalBytes = addFiles(coverage, fileSystem, dir);
-  const overlay = new OverlayFileSystem(fileSystem, (...range) => {
+  using files = new ReadOnlyFileSystem(fileSystem, (...range) => {
     coverage.recordRead(...range);
     options.onProgress?.(coverage.bytesRead, totalBytes);
   });
-  const lockFile = path.join(dir, LOCK_NAME);
-  const hadLockFile = fileSystem.existsSync(lockFile);
   try {
-    const lock = claimFolder(overlay, dir, store.identity, true);
-    let report: StoreReport;
-    try {
-      report = await checkStore(store, completeOptions({ dir, fileSystem: overlay }));
-    } finally {
-      lock.release();
-    }
-    if (!hadLockFile && fileSystem.existsSync(lockFile)) {
-      throw new EngineError(
-        "ENGINE_LOCKED",
-        `${dir} was opened while it was being checked; close the store and retry`,
-      );
-    }
+    claimFolder(files, dir, store.identity, true);
+    const report = await checkStore(store, completeOptions({ dir, fileSystem: files }));
+    files.checkStillClosed(dir);
     // `sideProblems` is damage in optional files that only speed up opening, such as hint files.
-    const { sideProblems, ...found } = report;
+    const { sideProblems, orphans, tornLog, ...found } = report;
     const problems = [
       ...found.problems.map((problem) => ({ ...problem, cure: ADVICE })),
       ...sideProblems.map((problem) => ({ ...problem, cure: ADVICE_SIDE_FILE })),
     ];
     // Skip files that are read and then removed on opening: a clean close recreates them.
-    const notes = overlay
-      .listChanges()
-      .filter(({ kind, file }) => kind !== "removed" || !coverage.wasRead(file))
-      .flatMap((change) => describeRecoveryChange(fileSystem, change));
+    const unread = orphans
+      .map((file) => path.resolve(file))
+      .filter((file) => !coverage.wasRead(file));
+    const notes = unread.map((file) => describeOrphan(fileSystem, file));
+    if (tornLog !== undefined) notes.push(describeTornLog(tornLog));
+    notes.sort((a, b) => (a.file < b.file ? -1 : 1));
     if (problems.length === 0) notes.push(...describeUnreadFiles(coverage, notes));
     return { ...found, ...identity, problems, notes };
   } catch (error) {
     throw ioError(error, `cannot check ${dir}`, dir);
-  } finally {
-    overlay.close();
   }
 }
 
@@ -192,34 +179,24 @@ function createNoMarkerError(dir: string, names: readonly string[]): EngineError
 function addFiles(coverage: Coverage, fileSystem: FileSystem, dir: string): number {
   let bytes = 0;
   for (const file of listDataFiles(fileSystem, path.resolve(dir))) {
-    withFile(fileSystem, file, "read", (opened) => {
-      coverage.add(file, opened.sizeSync());
-      bytes += opened.sizeSync();
-    });
+    const sizeBytes = readFileSize(fileSystem, file);
+    coverage.add(file, sizeBytes);
+    bytes += sizeBytes;
   }
   return bytes;
 }
 
-function findDataEnd(fileSystem: FileSystem, file: string): number {
-  return withFile(fileSystem, file, "read", (opened) => new LogWindow(opened).dataEnd);
+function describeOrphan(fileSystem: FileSystem, file: string): FolderNote {
+  const sizeBytes = readFileSize(fileSystem, file);
+  const message = `the file is not referenced: the next open will remove it (${sizeBytes} bytes)`;
+  return { file, message };
 }
 
-/** Describes a change that opening the folder would make, if it removes something. */
-function describeRecoveryChange(
-  fileSystem: FileSystem,
-  { kind, file, sizeBytes, keptBytes }: OverlayChange,
-): FolderNote[] {
-  if (kind === "removed") {
-    const message = `the file is not referenced: the next open will remove it (${sizeBytes} bytes)`;
-    return [{ file, message }];
-  }
-  if (kind !== "changed" || keptBytes === sizeBytes) return [];
-  const tornBytes = findDataEnd(fileSystem, file) - keptBytes;
-  if (tornBytes <= 0) return [];
+function describeTornLog({ file, end, tornBytes }: CheckedLog): FolderNote {
   const message =
-    `the last ${tornBytes} bytes, from offset ${keptBytes}, are an incomplete record, ` +
+    `the last ${tornBytes} bytes, from offset ${end}, are an incomplete record, ` +
     "probably from a write that a crash interrupted; the next open will truncate them";
-  return [{ file, message }];
+  return { file: path.resolve(file.path), message };
 }
 
 function describeUnreadFiles(coverage: Coverage, notes: readonly FolderNote[]): FolderNote[] {

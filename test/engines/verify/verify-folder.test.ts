@@ -10,7 +10,7 @@ import type { File, FileSystem, OpenMode } from "../../../engines/storage/filesy
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { checkStore, STORE_FORMATS } from "../../../engines/verify/check-store.ts";
 import { LiveKeys } from "../../../engines/verify/live-keys.ts";
-import { OverlayFileSystem } from "../../../engines/verify/overlay.ts";
+import { ReadOnlyFileSystem } from "../../../engines/verify/read-only-files.ts";
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";
 
@@ -85,13 +85,12 @@ test.each([
   expect(sizes.reduce((sum, size) => sum + size)).toBeGreaterThan(2 * READ_BYTES_MAX);
 
   const fileSystem = new WatchedFileSystem();
-  const opened = vi.spyOn(OverlayFileSystem.prototype, "openSync");
+  const opened = vi.spyOn(ReadOnlyFileSystem.prototype, "openSync");
   const report = await verifyFolder({ dir, fileSystem });
   const modes = opened.mock.calls.map(([, mode]) => mode);
   opened.mockRestore();
   expect(report).toMatchObject({ problems: [], notes: [], liveRecords: count });
   expect(fileSystem.longestReadBytes).toBeLessThanOrEqual(READ_BYTES_MAX);
-  // Files must only be opened for reading, because writes to an overlay would accumulate in memory.
   expect(new Set(modes)).toEqual(new Set(["read"]));
 });
 
@@ -129,12 +128,11 @@ test.each(Object.keys(TINY_SETTINGS))(
         expect(problems, folder).toEqual([]);
         const format = STORE_FORMATS.find(({ identity }) => identity.engine === name)!;
         // Count again with only 64 slots for keys, which forces several passes.
-        const overlay = new OverlayFileSystem(nodeFileSystem);
-        const overlayOptions = completeOptions({ dir: folder, fileSystem: overlay });
-        expect(await checkStore(format, overlayOptions, new LiveKeys(64))).toMatchObject({
+        using files = new ReadOnlyFileSystem(nodeFileSystem);
+        const checkOptions = completeOptions({ dir: folder, fileSystem: files });
+        expect(await checkStore(format, checkOptions, new LiveKeys(64))).toMatchObject({
           liveRecords,
         });
-        overlay.close();
         const opened = await openEngine(name, { dir: folder, ...options });
         let records = 0;
         for (const cursor = opened.scan(); ;) {
