@@ -220,6 +220,7 @@ export class CaseContext {
   readonly #name: string;
   readonly #isAboutWrites: boolean;
   readonly #opened: Engine[] = [];
+  readonly #dirs = new WeakMap<Engine, string>();
   readonly #cleanups: (() => void)[] = [];
   #dirCount = 0;
 
@@ -280,6 +281,7 @@ export class CaseContext {
   async open(dir: string = this.newDir(), overrides: OpenOverrides = {}): Promise<Engine> {
     const engine = await this.module.open(this.engineOptions(dir, overrides));
     this.#opened.push(engine);
+    this.#dirs.set(engine, dir);
     return engine;
   }
 
@@ -287,6 +289,12 @@ export class CaseContext {
   close(engine: Engine): Promise<void> {
     this.#opened.splice(this.#opened.indexOf(engine), 1);
     return engine.close();
+  }
+
+  /** Closes an engine, and opens its folder again without overrides. */
+  async reopen(engine: Engine): Promise<Engine> {
+    await this.close(engine);
+    return this.open(this.#dirs.get(engine)!);
   }
 
   /** Registers a cleanup for the end of the case, even if it fails. */

@@ -3,6 +3,7 @@
 
 import type { Engine, MaybePromise } from "../../engine.ts";
 import { encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "../bytes.ts";
+import { expectValue } from "../calls.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
 import { expect, expectBytes, formatBytesPreview, sameBytes } from "../expect.ts";
 
@@ -58,19 +59,19 @@ export const basicsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       const key = encodeText("key");
-      expectBytes(await engine.get(key), undefined, "get before any put");
+      await expectValue(engine, key, undefined, "get before any put");
       await engine.put(key, encodeText("one"));
-      expectBytes(await engine.get(key), encodeText("one"), "get after put");
+      await expectValue(engine, key, "one", "get after put");
       await engine.put(key, encodeText("two, longer"));
-      expectBytes(await engine.get(key), encodeText("two, longer"), "get after overwrite");
+      await expectValue(engine, key, "two, longer", "get after overwrite");
       await engine.put(key, encodeText("3"));
-      expectBytes(await engine.get(key), encodeText("3"), "get after a shorter overwrite");
+      await expectValue(engine, key, "3", "get after a shorter overwrite");
       await engine.delete(key);
-      expectBytes(await engine.get(key), undefined, "get after delete");
+      await expectValue(engine, key, undefined, "get after delete");
       await engine.delete(key);
       await engine.delete(encodeText("never there"));
       await engine.put(key, encodeText("again"));
-      expectBytes(await engine.get(key), encodeText("again"), "get after delete and put");
+      await expectValue(engine, key, "again", "get after delete and put");
     },
   },
   {
@@ -80,23 +81,17 @@ export const basicsCases: readonly ConformanceCase[] = [
     calls: ["get", "getMany", "put"],
     sizes: { valueBytes: 0 },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const key = encodeText("empty");
       await engine.put(key, makeBytes());
-      expectBytes(await engine.get(key), makeBytes(), "get");
+      await expectValue(engine, key, makeBytes(), "get");
       const [many] = await engine.getMany([key]);
       expectBytes(many, makeBytes(), "getMany");
       await engine.put(encodeText("full"), encodeText("x"));
       await engine.put(encodeText("full"), makeBytes());
-      expectBytes(
-        await engine.get(encodeText("full")),
-        makeBytes(),
-        "get after overwriting with an empty value",
-      );
-      await context.close(engine);
-      engine = await context.open(dir);
-      expectBytes(await engine.get(key), makeBytes(), "get after reopening");
+      await expectValue(engine, "full", makeBytes(), "get after overwriting with an empty value");
+      engine = await context.reopen(engine);
+      await expectValue(engine, key, makeBytes(), "get after reopening");
     },
   },
   {
@@ -106,17 +101,15 @@ export const basicsCases: readonly ConformanceCase[] = [
     calls: ["get", "put", "delete"],
     sizes: { keyBytes: 0 },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
-      expectBytes(await engine.get(makeBytes()), undefined, "get before put");
+      let engine = await context.open();
+      await expectValue(engine, makeBytes(), undefined, "get before put");
       await engine.put(makeBytes(), encodeText("nothing"));
-      expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get");
-      expectBytes(await engine.get(makeBytes(0)), undefined, "get of the key 0x00");
-      await context.close(engine);
-      engine = await context.open(dir);
-      expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get after reopening");
+      await expectValue(engine, makeBytes(), "nothing", "get");
+      await expectValue(engine, makeBytes(0), undefined, "get of the key 0x00");
+      engine = await context.reopen(engine);
+      await expectValue(engine, makeBytes(), "nothing", "get after reopening");
       await engine.delete(makeBytes());
-      expectBytes(await engine.get(makeBytes()), undefined, "get after delete");
+      await expectValue(engine, makeBytes(), undefined, "get after delete");
     },
   },
   {
@@ -129,20 +122,12 @@ export const basicsCases: readonly ConformanceCase[] = [
       const keys = listEdgeCaseKeys(...context.keyBytes);
       for (const [i, key] of keys.entries()) await engine.put(key, makePattern(i, 10 + i));
       for (const [i, key] of keys.entries()) {
-        expectBytes(
-          await engine.get(key),
-          makePattern(i, 10 + i),
-          `get ${formatBytesPreview(key)}`,
-        );
+        await expectValue(engine, key, makePattern(i, 10 + i), `get ${formatBytesPreview(key)}`);
       }
       for (const key of keys.filter((_, i) => i % 2 === 0)) await engine.delete(key);
       for (const [i, key] of keys.entries()) {
         const expected = i % 2 === 0 ? undefined : makePattern(i, 10 + i);
-        expectBytes(
-          await engine.get(key),
-          expected,
-          `get ${formatBytesPreview(key)} after deletes`,
-        );
+        await expectValue(engine, key, expected, `get ${formatBytesPreview(key)} after deletes`);
       }
     },
   },
@@ -180,15 +165,11 @@ export const basicsCases: readonly ConformanceCase[] = [
         writes.push(engine.put(encodeText(`own ${i}`), makePattern(i, 3)));
       }
       await Promise.all(writes);
-      expectBytes(await engine.get(key), makePattern(49, 20), "get after 50 concurrent writes");
+      await expectValue(engine, key, makePattern(49, 20), "get after 50 concurrent writes");
       await Promise.all([engine.put(key, encodeText("x")), engine.delete(key)]);
-      expectBytes(await engine.get(key), undefined, "get after a concurrent put and delete");
+      await expectValue(engine, key, undefined, "get after a concurrent put and delete");
       for (let i = 0; i < 50; i++) {
-        expectBytes(
-          await engine.get(encodeText(`own ${i}`)),
-          makePattern(i, 3),
-          `uncontended key ${i}`,
-        );
+        await expectValue(engine, `own ${i}`, makePattern(i, 3), `uncontended key ${i}`);
       }
     },
   },
@@ -207,10 +188,10 @@ export const basicsCases: readonly ConformanceCase[] = [
         // Only engines that set `showsWrites` let reads see unacknowledged writes.
         if (engine.showsWrites !== true) continue;
         const expected = isDelete ? undefined : makePattern(i, 20);
-        expectBytes(await engine.get(key), expected, `get right after write ${i}`);
+        await expectValue(engine, key, expected, `get right after write ${i}`);
       }
       await Promise.all(writes);
-      expectBytes(await engine.get(key), makePattern(19, 20), "get after 20 writes");
+      await expectValue(engine, key, makePattern(19, 20), "get after 20 writes");
     },
   },
   {
@@ -235,15 +216,16 @@ export const basicsCases: readonly ConformanceCase[] = [
       await Promise.all(writes);
       for (let i = 0; i < count; i++) {
         const expected = makePattern(i, length);
-        expectBytes(await engine.get(new Uint8Array(8).fill(i)), expected, `put ${i}`);
+        await expectValue(engine, new Uint8Array(8).fill(i), expected, `put ${i}`);
       }
       key.fill(7);
       const pending = engine.delete(key);
       key.fill(9);
       await pending;
-      expectBytes(await engine.get(new Uint8Array(8).fill(7)), undefined, "the deleted key");
-      expectBytes(
-        await engine.get(new Uint8Array(8).fill(9)),
+      await expectValue(engine, new Uint8Array(8).fill(7), undefined, "the deleted key");
+      await expectValue(
+        engine,
+        new Uint8Array(8).fill(9),
         makePattern(9, length),
         "the key that was not deleted",
       );
@@ -276,8 +258,8 @@ export const basicsCases: readonly ConformanceCase[] = [
       const buffer = Buffer.from("a Node buffer from the pool");
       await engine.put(key, value);
       await engine.put(buffer, buffer);
-      expectBytes(await engine.get(key.slice()), value, "get by a copy of the key");
-      expectBytes(await engine.get(new Uint8Array(buffer)), buffer, "a Buffer as key and value");
+      await expectValue(engine, key.slice(), value, "get by a copy of the key");
+      await expectValue(engine, new Uint8Array(buffer), buffer, "a Buffer as key and value");
     },
   },
   {
@@ -315,7 +297,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       await Promise.all(writes);
       for (const [i, value] of values.entries()) expectBytes(value, makePattern(i, 50), `k${i}`);
       for (let i = 0; i < 100; i++) {
-        expectBytes(await engine.get(encodeText(`n${i}`)), makePattern(i, 60), `n${i}`);
+        await expectValue(engine, `n${i}`, makePattern(i, 60), `n${i}`);
       }
     },
   },

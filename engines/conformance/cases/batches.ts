@@ -6,8 +6,9 @@ import { canAppend, getSafeBatchSize } from "../../batch-limits.ts";
 import type { Capabilities, Engine } from "../../engine.ts";
 import type { EngineError } from "../../errors.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { batchMirrored, expectValue, putMirrored, putNumbered } from "../calls.ts";
 import { type ConformanceCase, expectState } from "../case.ts";
-import { expectBytes, expectCode } from "../expect.ts";
+import { expectCode } from "../expect.ts";
 import { Model } from "../model.ts";
 
 /** Halves a batch that is refused, as long as it exceeds what the engine guarantees. */
@@ -41,23 +42,15 @@ export const batchesCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     calls: ["batch"],
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
-      const model = new Model();
-      for (let i = 0; i < 10; i++) {
-        await engine.put(encodeText(`k${i}`), makePattern(i, 20));
-        model.put(encodeText(`k${i}`), makePattern(i, 20));
-      }
+      let engine = await context.open();
+      const model = await putNumbered(engine, 10, 20);
       const batch = new WriteBatch();
       for (let i = 0; i < 10; i += 2) {
         batch.delete(encodeText(`k${i}`)).put(encodeText(`n${i}`), makePattern(i, 2000));
-        model.delete(encodeText(`k${i}`));
-        model.put(encodeText(`n${i}`), makePattern(i, 2000));
       }
-      await engine.batch(batch);
+      await batchMirrored(engine, model, batch);
       await expectState(engine, model, "after the batch");
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after reopening");
     },
   },
@@ -67,8 +60,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     calls: ["batch"],
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       await engine.put(encodeText("old"), encodeText("old"));
       const batch = new WriteBatch()
         .put(encodeText("twice"), encodeText("first"))
@@ -85,11 +77,10 @@ export const batchesCases: readonly ConformanceCase[] = [
       model.put(encodeText("twice"), encodeText("second"));
       model.put(encodeText("back"), encodeText("y"));
       for (const key of ["gone", "old"]) {
-        expectBytes(await engine.get(encodeText(key)), undefined, `get ${key}`);
+        await expectValue(engine, key, undefined, `get ${key}`);
       }
       await expectState(engine, model, "after the batch");
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after reopening");
     },
   },
@@ -100,15 +91,12 @@ export const batchesCases: readonly ConformanceCase[] = [
     calls: ["batch"],
     sizes: { batchWrites: 0 },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const model = new Model();
       await engine.batch(new WriteBatch());
-      await engine.put(encodeText("k"), encodeText("v"));
-      model.put(encodeText("k"), encodeText("v"));
+      await putMirrored(engine, model, "k", "v");
       await engine.batch(new WriteBatch());
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after reopening");
     },
   },
@@ -125,11 +113,9 @@ export const batchesCases: readonly ConformanceCase[] = [
       for (let round = 0; round < 20; round++) {
         batch.clear();
         for (let i = 0; i < 10; i++) {
-          const value = makePattern(round * 10 + i, 100);
-          batch.put(encodeText(`r${round} ${i}`), value);
-          model.put(encodeText(`r${round} ${i}`), value);
+          batch.put(encodeText(`r${round} ${i}`), makePattern(round * 10 + i, 100));
         }
-        writes.push(engine.batch(batch));
+        writes.push(batchMirrored(engine, model, batch));
       }
       batch.clear();
       batch.put(encodeText("never sent"), encodeText("x"));
@@ -154,8 +140,8 @@ export const batchesCases: readonly ConformanceCase[] = [
         engine.put(encodeText("b"), encodeText("3")),
         engine.batch(new WriteBatch().delete(key)),
       ]);
-      expectBytes(await engine.get(key), undefined, "get k");
-      expectBytes(await engine.get(encodeText("b")), encodeText("3"), "get b");
+      await expectValue(engine, key, undefined, "get k");
+      await expectValue(engine, "b", "3", "get b");
     },
   },
   {
@@ -165,12 +151,10 @@ export const batchesCases: readonly ConformanceCase[] = [
     calls: ["batch"],
     sizes: { batchWrites: 20_000 },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const model = await writeLargestBatch(engine, context.supports);
       await expectState(engine, model, "after the batch");
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after reopening");
     },
   },
@@ -183,24 +167,15 @@ export const batchesCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       const model = new Model();
-      await engine.put(encodeText("k"), encodeText("v"));
-      model.put(encodeText("k"), encodeText("v"));
+      await putMirrored(engine, model, "k", "v");
       const batch = new WriteBatch()
         .put(encodeText("before"), encodeText("x"))
         .delete(encodeText("k"))
         .put(makePattern(1, context.supports.maxKeyBytes + 1), encodeText("x"))
         .put(encodeText("after"), encodeText("x"));
       await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
-      expectBytes(
-        await engine.get(encodeText("before")),
-        undefined,
-        "get of the key before the oversized one",
-      );
-      expectBytes(
-        await engine.get(encodeText("after")),
-        undefined,
-        "get of the key after the oversized one",
-      );
+      await expectValue(engine, "before", undefined, "get of the key before the oversized one");
+      await expectValue(engine, "after", undefined, "get of the key after the oversized one");
       await expectState(engine, model, "after the rejected batch");
     },
   },

@@ -10,6 +10,7 @@ import path from "node:path";
 import type { Engine, MaybePromise } from "../../engine.ts";
 import { listDataFiles, putFile, trimPadding } from "../../storage/file-tree.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { putMirrored } from "../calls.ts";
 import { type CaseContext, type ConformanceCase, collectRecords } from "../case.ts";
 import {
   describeError,
@@ -212,8 +213,7 @@ async function flipBits(context: CaseContext): Promise<void> {
   for (let i = 0; i < RECORDS; i++) {
     // Without a compaction, an LSM tree might keep so few records in its log and write no table.
     if (i === RECORDS / 2 && context.supports.compact) await engine.compact();
-    await engine.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
-    model.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
+    await putMirrored(engine, model, `key ${i}`, makePattern(i, i % 10 === 0 ? 3000 : 90));
   }
   await engine.close();
   const store = readStore(context, dir);
@@ -248,8 +248,7 @@ async function damageLog(context: CaseContext): Promise<void> {
   for (let i = 0; i < RECORDS; i++) {
     if (i === RECORDS - 1) before = readOpenStore(context, dir);
     const key = encodeText(`k${String(i).padStart(3, "0")}`.padEnd(keyBytes, "abcdefgh"));
-    await engine.put(key, makePattern(i, 20));
-    model.put(key, makePattern(i, 20));
+    await putMirrored(engine, model, key, makePattern(i, 20));
   }
   const killed = readOpenStore(context, dir);
   await engine.close();

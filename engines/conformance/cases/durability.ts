@@ -11,6 +11,7 @@ import type { Durability, Engine } from "../../engine.ts";
 import { listDataFiles, putFile } from "../../storage/file-tree.ts";
 import type { File, FileSystem, FolderLock, OpenMode } from "../../storage/filesystem.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { batchMirrored, expectValue, putNumbered } from "../calls.ts";
 import {
   type CaseContext,
   type ConformanceCase,
@@ -18,8 +19,8 @@ import {
   type OpenOverrides,
   WRITE_CALLS,
 } from "../case.ts";
-import { expect, expectBytes, InconclusiveError } from "../expect.ts";
-import { Model } from "../model.ts";
+import { expect, InconclusiveError } from "../expect.ts";
+import type { Model } from "../model.ts";
 import {
   applyConcurrently,
   applyToEngine,
@@ -235,17 +236,11 @@ async function expectSyncPerWrite(context: CaseContext): Promise<void> {
   );
 }
 
-function buildTestBatch(model: Model): WriteBatch {
+function buildTestBatch(): WriteBatch {
   const batch = new WriteBatch();
   for (let i = 0; i < 6; i++) {
-    if (i % 3 === 1) {
-      batch.delete(encodeText(`k${i}`));
-      model.delete(encodeText(`k${i}`));
-    } else {
-      const value = makePattern(100 + i, i === 3 ? 9000 : 60);
-      batch.put(encodeText(`k${i}`), value);
-      model.put(encodeText(`k${i}`), value);
-    }
+    if (i % 3 === 1) batch.delete(encodeText(`k${i}`));
+    else batch.put(encodeText(`k${i}`), makePattern(100 + i, i === 3 ? 9000 : 60));
   }
   return batch;
 }
@@ -263,17 +258,13 @@ async function dieInBatch(
   const disk = new CrashDisk(context.fileSystem);
   context.onFinish(() => disk.kill());
   const engine = await context.module.open(context.engineOptions(dir, { fileSystem: disk }));
-  const before = new Model();
-  for (let i = 0; i < 5; i++) {
-    await engine.put(encodeText(`k${i}`), makePattern(i, 40));
-    before.put(encodeText(`k${i}`), makePattern(i, 40));
-  }
+  const before = await putNumbered(engine, 5, 40);
   requireSimulatedDisk(disk, dir);
   const after = before.copy();
   disk.dieAt(disk.operations + operation, partial);
   let acknowledged = true;
   try {
-    await engine.batch(buildTestBatch(after));
+    await batchMirrored(engine, after, buildTestBatch());
   } catch {
     acknowledged = false;
   }
@@ -299,7 +290,7 @@ async function dieInBatch(
 async function expectExactly(engine: Engine, model: Model, label: string): Promise<void> {
   for (let i = 0; i < 6; i++) {
     const key = encodeText(`k${i}`);
-    expectBytes(await engine.get(key), model.get(key), `${label}: get k${i}`);
+    await expectValue(engine, key, model.get(key), `${label}: get k${i}`);
   }
   await expectState(engine, model, label);
 }

@@ -4,14 +4,15 @@
 import { WriteBatch } from "../../batch.ts";
 import { type Capabilities, DURABILITIES, type Engine } from "../../engine.ts";
 import { encodeText, makePattern } from "../bytes.ts";
-import type { ConformanceCase } from "../case.ts";
-import { expect, expectBytes, expectCode } from "../expect.ts";
+import { expectValue } from "../calls.ts";
+import type { CaseContext, ConformanceCase } from "../case.ts";
+import { expect, expectCode } from "../expect.ts";
 
 type Call = readonly [name: string, call: () => unknown];
 
-function listAllCalls(engine: Engine, supports: Capabilities, dir: string): Call[] {
+function listRequiredCalls(engine: Engine, supports: Capabilities): Call[] {
   const key = makePattern(1, Math.max(1, supports.minKeyBytes));
-  const calls: Call[] = [
+  return [
     ["get", () => engine.get(key)],
     ["put", () => engine.put(key, encodeText("v"))],
     ["delete", () => engine.delete(key)],
@@ -19,12 +20,18 @@ function listAllCalls(engine: Engine, supports: Capabilities, dir: string): Call
     ["getMany", () => engine.getMany([key])],
     ["flush", () => engine.flush()],
   ];
-  if (supports.scan) calls.push(["scan", () => engine.scan().next()]);
-  if (supports.snapshot) calls.push(["snapshot", () => engine.snapshot()]);
-  if (supports.compact) calls.push(["compact", () => engine.compact()]);
-  if (supports.verify) calls.push(["verify", () => engine.verify()]);
-  if (supports.checkpoint) calls.push(["checkpoint", () => engine.checkpoint(dir)]);
-  return calls;
+}
+
+/** Lists the optional calls that the manifest claims, or else those that it does not. */
+function listOptionalCalls(context: CaseContext, engine: Engine, areSupported: boolean): Call[] {
+  const calls = [
+    ["scan", () => engine.scan().next()],
+    ["snapshot", () => engine.snapshot()],
+    ["compact", () => engine.compact()],
+    ["verify", () => engine.verify()],
+    ["checkpoint", () => engine.checkpoint(context.newDir())],
+  ] as const;
+  return calls.filter(([name]) => Boolean(context.supports[name]) === areSupported);
 }
 
 export const errorsCases: readonly ConformanceCase[] = [
@@ -63,8 +70,9 @@ export const errorsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       await engine.put(encodeText("k"), encodeText("v"));
       await engine.close();
-      for (const [name, call] of listAllCalls(engine, context.supports, context.newDir())) {
-        await expectCode("ENGINE_CLOSED", call as () => undefined, `${name} after close`);
+      const required = listRequiredCalls(engine, context.supports);
+      for (const [name, call] of [...required, ...listOptionalCalls(context, engine, true)]) {
+        await expectCode("ENGINE_CLOSED", call, `${name} after close`);
       }
     },
   },
@@ -85,7 +93,7 @@ export const errorsCases: readonly ConformanceCase[] = [
       await cursor.close();
       snapshot?.close();
       const reopened = await context.open(dir);
-      expectBytes(await reopened.get(encodeText("k7")), makePattern(7, 100), "get after reopening");
+      await expectValue(reopened, "k7", makePattern(7, 100), "get after reopening");
     },
   },
   {
@@ -145,17 +153,8 @@ export const errorsCases: readonly ConformanceCase[] = [
     calls: [],
     async run(context) {
       const engine = await context.open();
-      const { supports } = context;
-      const calls: (Call | undefined)[] = [
-        supports.scan ? undefined : ["scan", () => engine.scan().next()],
-        supports.snapshot ? undefined : ["snapshot", () => engine.snapshot()],
-        supports.compact ? undefined : ["compact", () => engine.compact()],
-        supports.verify ? undefined : ["verify", () => engine.verify()],
-        supports.checkpoint ? undefined : ["checkpoint", () => engine.checkpoint(context.newDir())],
-      ];
-      for (const entry of calls) {
-        if (entry === undefined) continue;
-        await expectCode("ENGINE_UNSUPPORTED", entry[1] as () => undefined, entry[0]);
+      for (const [name, call] of listOptionalCalls(context, engine, false)) {
+        await expectCode("ENGINE_UNSUPPORTED", call, name);
       }
     },
   },

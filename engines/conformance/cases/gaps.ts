@@ -4,6 +4,7 @@
 
 import type { Engine, ScanOptions, Snapshot } from "../../engine.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { deleteMirrored, putMirrored } from "../calls.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
 import { Model } from "../model.ts";
 import { compareScan } from "./scans.ts";
@@ -38,20 +39,14 @@ function listGaps(): readonly Gap[] {
 /** Puts all keys, including those of the gaps. */
 async function fill(engine: Engine, model: Model): Promise<void> {
   for (let i = 0; i <= listGaps().at(-1)!.last; i++) {
-    await engine.put(makeKey(i), makePattern(i, 20));
-    model.put(makeKey(i), makePattern(i, 20));
+    await putMirrored(engine, model, makeKey(i), makePattern(i, 20));
   }
 }
 
 async function makeGaps(engine: Engine, model: Model): Promise<void> {
-  const remove = async (i: number): Promise<void> => {
-    await engine.delete(makeKey(i));
-    model.delete(makeKey(i));
-  };
-  const put = async (i: number, version: number): Promise<void> => {
-    await engine.put(makeKey(i), makePattern(version, 30));
-    model.put(makeKey(i), makePattern(version, 30));
-  };
+  const remove = (i: number) => deleteMirrored(engine, model, makeKey(i));
+  const put = (i: number, version: number) =>
+    putMirrored(engine, model, makeKey(i), makePattern(version, 30));
   for (const { first, last } of listGaps()) {
     for (let i = first; i <= last; i++) await remove(i);
     if (last === listGaps().at(-1)!.last) return;
@@ -127,8 +122,7 @@ export const deletedRangeCases: readonly ConformanceCase[] = [
       const snapshot = engine.snapshot();
       const kept = model.copy();
       for (const { key } of kept.records) {
-        await engine.delete(key);
-        model.delete(key);
+        await deleteMirrored(engine, model, key);
       }
       await compareScans(engine, kept, snapshot);
       await compareScans(engine, model);

@@ -4,32 +4,21 @@
 import { WriteBatch } from "../../batch.ts";
 import type { Engine } from "../../engine.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { expectValue, putMirrored, putNumbered } from "../calls.ts";
 import { type ConformanceCase, collectRecords, expectState } from "../case.ts";
 import { describeError, expect, expectBytes, expectCode, getEngineErrorCode } from "../expect.ts";
-import { Model } from "../model.ts";
 
 /** Limits at or above this size are not tested, because that would need too much memory. */
 const REFUSED_VALUE_BYTES_MAX = 65 * 1024 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024 * 1024;
 
-/** Puts some records, and returns them as the state that must not change. */
-async function seedState(engine: Engine): Promise<Model> {
-  const model = new Model();
-  for (let i = 0; i < 5; i++) {
-    await engine.put(encodeText(`k${i}`), makePattern(i, 30));
-    model.put(encodeText(`k${i}`), makePattern(i, 30));
-  }
-  return model;
-}
-
 async function expectRefused(engine: Engine, key: Uint8Array, value: Uint8Array): Promise<void> {
-  const model = await seedState(engine);
+  const model = await putNumbered(engine, 5, 30);
   await expectCode("ENGINE_LIMIT", () => engine.put(key, value), "put");
   const batch = new WriteBatch().put(encodeText("k0"), encodeText("changed")).put(key, value);
   await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
   await expectState(engine, model, "after the rejected writes");
-  await engine.put(encodeText("k5"), encodeText("writes go on"));
-  model.put(encodeText("k5"), encodeText("writes go on"));
+  await putMirrored(engine, model, "k5", "writes go on");
   await expectState(engine, model, "after one more put");
   await engine.delete(encodeText("k5"));
 }
@@ -37,7 +26,7 @@ async function expectRefused(engine: Engine, key: Uint8Array, value: Uint8Array)
 /** Expects that reading a key that cannot exist either throws ENGINE_LIMIT or finds nothing. */
 async function expectNeverFound(engine: Engine, key: Uint8Array): Promise<void> {
   try {
-    expectBytes(await engine.get(key), undefined, `get of a key of ${key.length} bytes`);
+    await expectValue(engine, key, undefined, `get of a key of ${key.length} bytes`);
   } catch (error) {
     const refused = getEngineErrorCode(error) === "ENGINE_LIMIT";
     expect(refused, () => `get of a key of ${key.length} bytes: ${describeError(error)}`);
@@ -52,23 +41,17 @@ export const limitsCases: readonly ConformanceCase[] = [
     calls: ["get", "scan", "put"],
     sizes: { keyBytes: 65_535 },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const key = makePattern(1, 65_535);
       const neighbour = key.slice();
       neighbour[65_534]! ^= 1;
       await engine.put(key, encodeText("longest"));
-      expectBytes(await engine.get(key), encodeText("longest"), "get");
-      expectBytes(await engine.get(neighbour), undefined, "a key that differs in its last bit");
+      await expectValue(engine, key, "longest", "get");
+      await expectValue(engine, neighbour, undefined, "a key that differs in its last bit");
       await engine.put(neighbour, encodeText("other"));
-      await context.close(engine);
-      engine = await context.open(dir);
-      expectBytes(await engine.get(key), encodeText("longest"), "get after reopening");
-      expectBytes(
-        await engine.get(neighbour),
-        encodeText("other"),
-        "get of the neighbouring key after reopening",
-      );
+      engine = await context.reopen(engine);
+      await expectValue(engine, key, "longest", "get after reopening");
+      await expectValue(engine, neighbour, "other", "get of the neighbouring key after reopening");
       if (!context.supports.scan) return;
       const found = await collectRecords(engine, { gte: key, lte: key });
       expect(
@@ -90,8 +73,8 @@ export const limitsCases: readonly ConformanceCase[] = [
       const shortest = makePattern(3, minKeyBytes);
       await engine.put(longest, encodeText("long"));
       await engine.put(shortest, encodeText("short"));
-      expectBytes(await engine.get(longest), encodeText("long"), "the longest key");
-      expectBytes(await engine.get(shortest), encodeText("short"), "the shortest key");
+      await expectValue(engine, longest, "long", "the longest key");
+      await expectValue(engine, shortest, "short", "the shortest key");
       await engine.delete(longest);
       await engine.delete(shortest);
       await expectRefused(engine, makePattern(2, maxKeyBytes + 1), encodeText("too long"));
@@ -122,20 +105,14 @@ export const limitsCases: readonly ConformanceCase[] = [
     calls: ["get", "scan", "put"],
     sizes: { valueBytes: LARGE_VALUE_BYTES },
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const value = makePattern(9, LARGE_VALUE_BYTES);
       await engine.put(encodeText("large"), value);
       await engine.put(encodeText("small"), encodeText("s"));
-      expectBytes(await engine.get(encodeText("large")), value, "get");
-      await context.close(engine);
-      engine = await context.open(dir);
-      expectBytes(await engine.get(encodeText("large")), value, "get after reopening");
-      expectBytes(
-        await engine.get(encodeText("small")),
-        encodeText("s"),
-        "get of the small value after reopening",
-      );
+      await expectValue(engine, "large", value, "get");
+      engine = await context.reopen(engine);
+      await expectValue(engine, "large", value, "get after reopening");
+      await expectValue(engine, "small", "s", "get of the small value after reopening");
       if (context.supports.scan) {
         const records = await collectRecords(engine);
         expect(records.length === 2, () => `a scan returned ${records.length} records, expected 2`);

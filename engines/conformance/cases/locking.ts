@@ -2,10 +2,12 @@
 // another engine.
 
 import path from "node:path";
+import { putFile } from "../../storage/file-tree.ts";
 import { claimFolder } from "../../storage/folder.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { expectValue } from "../calls.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
-import { expect, expectBytes, expectCode, sameBytes } from "../expect.ts";
+import { expect, expectCode, sameBytes } from "../expect.ts";
 import { startChild } from "../process.ts";
 
 /** Returns the names and contents of the files directly in the folder. */
@@ -47,18 +49,10 @@ export const lockingCases: readonly ConformanceCase[] = [
         await expectCode("ENGINE_LOCKED", () => context.open(dir), "a second open");
       }
       await engine.put(encodeText("k2"), encodeText("v2"));
-      expectBytes(
-        await engine.get(encodeText("k")),
-        encodeText("v"),
-        "get from the engine that holds the lock",
-      );
+      await expectValue(engine, "k", "v", "get from the engine that holds the lock");
       await engine.close();
       const reopened = await context.open(dir);
-      expectBytes(
-        await reopened.get(encodeText("k2")),
-        encodeText("v2"),
-        "get after close and open",
-      );
+      await expectValue(reopened, "k2", "v2", "get after close and open");
     },
   },
   {
@@ -73,19 +67,12 @@ export const lockingCases: readonly ConformanceCase[] = [
         await firstStore.put(encodeText(`k${i}`), makePattern(i, 20));
         await secondStore.put(encodeText(`k${i}`), makePattern(i + 1, 20));
       }
-      expectBytes(
-        await firstStore.get(encodeText("k7")),
-        makePattern(7, 20),
-        "get from the first store",
-      );
-      expectBytes(
-        await secondStore.get(encodeText("k7")),
-        makePattern(8, 20),
-        "get from the second store",
-      );
+      await expectValue(firstStore, "k7", makePattern(7, 20), "get from the first store");
+      await expectValue(secondStore, "k7", makePattern(8, 20), "get from the second store");
       await firstStore.close();
-      expectBytes(
-        await secondStore.get(encodeText("k8")),
+      await expectValue(
+        secondStore,
+        "k8",
         makePattern(9, 20),
         "get from the second store after the first was closed",
       );
@@ -114,11 +101,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     calls: [],
     async run(context) {
       const dir = context.newDir();
-      context.fileSystem.makeDirSync(dir);
-      const file = context.fileSystem.openSync(path.join(dir, "holiday-photo.jpg"), "create");
-      const content = makePattern(1, 1000);
-      file.writeSync(content, 0, content.length, 0);
-      file.closeSync();
+      putFile(context.fileSystem, path.join(dir, "holiday-photo.jpg"), makePattern(1, 1000));
       await expectRefusedUntouched(context, dir);
     },
   },
@@ -138,11 +121,7 @@ export const lockingCases: readonly ConformanceCase[] = [
         line === "ENGINE_LOCKED",
         () => `unexpected result of open in the other process: ${line}`,
       );
-      expectBytes(
-        await engine.get(encodeText("k")),
-        encodeText("v"),
-        "get from the engine that holds the lock",
-      );
+      await expectValue(engine, "k", "v", "get from the engine that holds the lock");
       await engine.close();
       const second = startChild(context, { task: "hold", dir });
       const opened = await second.nextLine();
@@ -171,7 +150,7 @@ export const lockingCases: readonly ConformanceCase[] = [
       await child.kill();
       const engine = await context.open(dir);
       await engine.put(encodeText("k"), encodeText("v"));
-      expectBytes(await engine.get(encodeText("k")), encodeText("v"), "get");
+      await expectValue(engine, "k", "v", "get");
     },
   },
 ];

@@ -2,8 +2,9 @@
 
 import type { Engine } from "../../engine.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { deleteMirrored, expectValue, putMirrored } from "../calls.ts";
 import { type ConformanceCase, expectState } from "../case.ts";
-import { expect, expectBytes } from "../expect.ts";
+import { expect } from "../expect.ts";
 import { Model } from "../model.ts";
 
 /** Puts, overwrites and deletes, to create live and dead data. */
@@ -13,11 +14,9 @@ async function churn(engine: Engine, keys = 300): Promise<Model> {
     for (let i = 0; i < keys; i++) {
       const key = encodeText(`k${i}`);
       if ((i + round) % 7 === 0) {
-        await engine.delete(key);
-        model.delete(key);
+        await deleteMirrored(engine, model, key);
       } else {
-        await engine.put(key, makePattern(i + round, 300));
-        model.put(key, makePattern(i + round, 300));
+        await putMirrored(engine, model, key, makePattern(i + round, 300));
       }
     }
   }
@@ -31,8 +30,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     needs: ["persistent", "verify"],
     calls: ["verify"],
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const model = await churn(engine);
       for (const when of ["before", "after"]) {
         await engine.flush();
@@ -48,8 +46,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
           () =>
             `${when} reopening: verify checked ${report.recordsChecked} of ${model.size} records`,
         );
-        await context.close(engine);
-        engine = await context.open(dir);
+        engine = await context.reopen(engine);
       }
       await expectState(engine, model, "after verify");
     },
@@ -60,22 +57,17 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     needs: ["persistent", "compact"],
     calls: ["compact"],
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const model = await churn(engine);
       await engine.compact();
       await expectState(engine, model, "after compact");
-      await engine.put(encodeText("after"), encodeText("compact"));
-      model.put(encodeText("after"), encodeText("compact"));
-      await engine.delete(encodeText("k1"));
-      model.delete(encodeText("k1"));
+      await putMirrored(engine, model, "after", "compact");
+      await deleteMirrored(engine, model, "k1");
       await engine.compact();
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after reopening");
       await engine.compact();
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await expectState(engine, model, "after compacting a reopened store");
     },
   },
@@ -89,10 +81,8 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       const model = await churn(engine);
       const compacting = engine.compact();
       for (let i = 0; i < 200; i++) {
-        await engine.put(encodeText(`during ${i}`), makePattern(i, 100));
-        model.put(encodeText(`during ${i}`), makePattern(i, 100));
-        await engine.delete(encodeText(`k${i}`));
-        model.delete(encodeText(`k${i}`));
+        await putMirrored(engine, model, `during ${i}`, makePattern(i, 100));
+        await deleteMirrored(engine, model, `k${i}`);
       }
       await expectState(engine, model, "during compact");
       await compacting;
@@ -112,23 +102,19 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       const modelAtCall = model.copy();
       const copying = engine.checkpoint(copyDir);
       for (let i = 0; i < 50; i++) {
-        await engine.put(encodeText(`later ${i}`), encodeText("x"));
-        model.put(encodeText(`later ${i}`), encodeText("x"));
+        await putMirrored(engine, model, `later ${i}`, "x");
       }
       await copying;
       const copy = await context.open(copyDir, { errorIfMissing: true });
       await expectState(copy, modelAtCall, "the checkpoint");
-      expectBytes(
-        await copy.get(encodeText("later 0")),
-        undefined,
-        "a key put after the checkpoint call",
-      );
+      await expectValue(copy, "later 0", undefined, "a key put after the checkpoint call");
       await copy.put(encodeText("only in the copy"), encodeText("y"));
       await copy.delete(encodeText("k1"));
       await expectState(engine, model, "the original after writes to the checkpoint");
       await engine.put(encodeText("only in the original"), encodeText("z"));
-      expectBytes(
-        await copy.get(encodeText("only in the original")),
+      await expectValue(
+        copy,
+        "only in the original",
         undefined,
         "the checkpoint after a write to the original",
       );

@@ -10,8 +10,9 @@ import type { EngineProfile } from "../../engine.ts";
 import { readSettings } from "../../options.ts";
 import type { SettingSpecs } from "../../setting-specs.ts";
 import { encodeText } from "../bytes.ts";
+import { expectValue } from "../calls.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
-import { ConformanceFailure, describeError, expect, expectBytes } from "../expect.ts";
+import { ConformanceFailure, describeError, expect } from "../expect.ts";
 
 const PROFILES_MAX = 8;
 
@@ -37,10 +38,10 @@ async function expectRecordKept(context: CaseContext, { settings }: EngineProfil
   const engine = await context.open(dir, { settings });
   await engine.put(key, value);
   if (!context.supports.persistent) return engine.close();
-  expectBytes(await engine.get(key), value, "get after put");
+  await expectValue(engine, key, value, "get after put");
   await engine.close();
   const reopened = await context.open(dir, { settings });
-  expectBytes(await reopened.get(key), value, "get after close and open");
+  await expectValue(reopened, key, value, "get after close and open");
   await reopened.close();
 }
 

@@ -4,6 +4,7 @@
 import { WriteBatch } from "../../batch.ts";
 import type { Engine, Snapshot } from "../../engine.ts";
 import type { CaseRandom } from "../bytes.ts";
+import { batchMirrored, deleteMirrored, putMirrored } from "../calls.ts";
 import {
   type CaseContext,
   type ConformanceCase,
@@ -39,28 +40,17 @@ async function applyRandomWrite(context: CaseContext, engine: Engine, model: Mod
   const { random } = context;
   const roll = random.below(100);
   if (roll < 45) {
-    const key = makeRandomKey(context);
-    const value = makeRandomValue(random);
-    await engine.put(key, value);
-    model.put(key, value);
+    await putMirrored(engine, model, makeRandomKey(context), makeRandomValue(random));
   } else if (roll < 90) {
-    const key = makeRandomKey(context);
-    await engine.delete(key);
-    model.delete(key);
+    await deleteMirrored(engine, model, makeRandomKey(context));
   } else {
     const batch = new WriteBatch();
     for (let i = random.below(8); i > 0; i--) {
       const key = random.below(4) === 0 ? new Uint8Array([0x61]) : makeRandomKey(context);
-      if (random.below(2) === 0) {
-        const value = makeRandomValue(random);
-        batch.put(key, value);
-        model.put(key, value);
-      } else {
-        batch.delete(key);
-        model.delete(key);
-      }
+      if (random.below(2) === 0) batch.put(key, makeRandomValue(random));
+      else batch.delete(key);
     }
-    await engine.batch(batch);
+    await batchMirrored(engine, model, batch);
   }
 }
 

@@ -2,8 +2,9 @@
 // engines/engine.ts).
 
 import { encodeText, makePattern } from "../bytes.ts";
+import { deleteMirrored, expectValue, putMirrored } from "../calls.ts";
 import { type ConformanceCase, expectState } from "../case.ts";
-import { expect, expectBytes, expectCode } from "../expect.ts";
+import { expect, expectCode } from "../expect.ts";
 import { Model } from "../model.ts";
 
 export const reopenCases: readonly ConformanceCase[] = [
@@ -25,14 +26,12 @@ export const reopenCases: readonly ConformanceCase[] = [
           );
           const writes: unknown[] = [];
           for (let i = 0; i < 60; i++) {
-            writes.push(engine.put(encodeText(`k${i}`), makePattern(i, i * 20)));
-            model.put(encodeText(`k${i}`), makePattern(i, i * 20));
+            writes.push(putMirrored(engine, model, `k${i}`, makePattern(i, i * 20)));
           }
           await Promise.all(writes);
           // An engine may overwrite in place if the length is the same, or smaller.
           for (const [i, length] of [200, 100, 600].entries()) {
-            await engine.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
-            model.put(encodeText(`k${10 + i}`), makePattern(100 + i, length));
+            await putMirrored(engine, model, `k${10 + i}`, makePattern(100 + i, length));
           }
           await context.close(engine);
           const reopened = await context.open(dir, overrides);
@@ -57,8 +56,7 @@ export const reopenCases: readonly ConformanceCase[] = [
       for (const [i, durability] of context.supports.durability.entries()) {
         const engine = await context.open(dir, { durability });
         await expectState(engine, model, `opened at ${durability}`);
-        await engine.put(encodeText(`k${i}`), makePattern(i, 300));
-        model.put(encodeText(`k${i}`), makePattern(i, 300));
+        await putMirrored(engine, model, `k${i}`, makePattern(i, 300));
         await context.close(engine);
       }
       await expectState(await context.open(dir), model, "at the end");
@@ -75,8 +73,7 @@ export const reopenCases: readonly ConformanceCase[] = [
       const engine = await context.open(dir, { writeGrouping: "tick" });
       const writes: unknown[] = [];
       for (let i = 0; i < 100; i++) {
-        writes.push(engine.put(encodeText(`k${i}`), makePattern(i, 50)));
-        model.put(encodeText(`k${i}`), makePattern(i, 50));
+        writes.push(putMirrored(engine, model, `k${i}`, makePattern(i, 50)));
       }
       await context.close(engine);
       await Promise.all(writes);
@@ -103,11 +100,7 @@ export const reopenCases: readonly ConformanceCase[] = [
       for (let round = 0; round < 3; round++) {
         engine = await context.open(dir);
         for (let i = 0; i < 100; i += 2) {
-          expectBytes(
-            await engine.get(encodeText(`k${i}`)),
-            undefined,
-            `k${i}, reopened ${round + 1}x`,
-          );
+          await expectValue(engine, `k${i}`, undefined, `k${i}, reopened ${round + 1}x`);
         }
         await expectState(engine, model, `reopened ${round + 1} times`);
         await context.close(engine);
@@ -127,11 +120,9 @@ export const reopenCases: readonly ConformanceCase[] = [
         const engine = await context.open(dir);
         const keys = [`k${round % 7}`, `r${round}`, "always"];
         for (const key of keys) {
-          await engine.put(encodeText(key), makePattern(round, 64));
-          model.put(encodeText(key), makePattern(round, 64));
+          await putMirrored(engine, model, key, makePattern(round, 64));
         }
-        await engine.delete(encodeText(`r${round - 5}`));
-        model.delete(encodeText(`r${round - 5}`));
+        await deleteMirrored(engine, model, `r${round - 5}`);
         await expectState(engine, model, `round ${round}`);
         await context.close(engine);
       }
@@ -165,7 +156,7 @@ export const reopenCases: readonly ConformanceCase[] = [
       await engine.put(encodeText("k"), encodeText("v"));
       await context.close(engine);
       const reopened = await context.open(dir, { errorIfMissing: true });
-      expectBytes(await reopened.get(encodeText("k")), encodeText("v"), "get");
+      await expectValue(reopened, "k", "v", "get");
     },
   },
 ];

@@ -4,11 +4,13 @@
 
 import type { Cursor, Engine, ScanOptions } from "../../engine.ts";
 import { type CaseRandom, encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "../bytes.ts";
+import { deleteMirrored, putMirrored } from "../calls.ts";
 import {
   type CaseContext,
   type ConformanceCase,
   collectRecords,
   copyRecord,
+  drainCursor,
   expectRecords,
 } from "../case.ts";
 import { expect, formatBytesPreview } from "../expect.ts";
@@ -167,12 +169,7 @@ export const scansCases: readonly ConformanceCase[] = [
       const cursor = engine.scan({ gte, lt });
       gte.fill(0xff);
       lt.fill(0);
-      const actual = [];
-      for (let more = await readNextRecords(cursor); more.length > 0;) {
-        actual.push(...more);
-        more = await readNextRecords(cursor);
-      }
-      await cursor.close();
+      const actual = await drainCursor(cursor);
       expectRecords(actual, expected, () => "scan with bounds that were overwritten");
     },
   },
@@ -183,20 +180,17 @@ export const scansCases: readonly ConformanceCase[] = [
     calls: ["scan"],
     isSlow: true,
     async run(context) {
-      const dir = context.newDir();
-      let engine = await context.open(dir);
+      let engine = await context.open();
       const model = new Model();
       for (let i = 0; i < 4000; i++) {
         const key = encodeText(`key ${String((i * 2_654_435_761) % 100_000).padStart(6, "0")}`);
         const value = makePattern(i, i % 500 === 0 ? 100_000 : i % 150);
-        await engine.put(key, value);
-        model.put(key, value);
+        await putMirrored(engine, model, key, value);
       }
       await compareScan(engine, model, {});
       await compareScan(engine, model, { reverse: true });
       await compareScan(engine, model, { keysOnly: true });
-      await context.close(engine);
-      engine = await context.open(dir);
+      engine = await context.reopen(engine);
       await compareScan(engine, model, {});
       await compareScan(engine, model, { gt: encodeText("key 05"), limit: 1500 });
       await compareScan(engine, model, { lt: encodeText("key 05"), limit: 1500, reverse: true });
@@ -215,8 +209,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 3000; i++) {
         const key = encodeText(`k${String(i).padStart(5, "0")}`);
-        await engine.put(key, makePattern(i, 40));
-        model.put(key, makePattern(i, 40));
+        await putMirrored(engine, model, key, makePattern(i, 40));
       }
       for (const reverse of [false, true]) {
         const expected = model.scan({ reverse });
@@ -227,23 +220,16 @@ export const cursorsCases: readonly ConformanceCase[] = [
         for (let i = 0; i < 3000; i++) {
           const key = encodeText(`k${String(i).padStart(5, "0")}`);
           if (i % 3 === 0) {
-            await engine.delete(key);
-            model.delete(key);
+            await deleteMirrored(engine, model, key);
           } else if (i % 3 === 1) {
-            await engine.put(key, makePattern(i + 7, 41));
-            model.put(key, makePattern(i + 7, 41));
+            await putMirrored(engine, model, key, makePattern(i + 7, 41));
           } else {
-            await engine.put(makeBytes(...key, 1), encodeText("new"));
-            model.put(makeBytes(...key, 1), encodeText("new"));
+            await putMirrored(engine, model, makeBytes(...key, 1), "new");
           }
           if (i % 100 !== 50) continue;
           actual.push(...(await readNextRecords(cursor)));
         }
-        for (let more = await readNextRecords(cursor); more.length > 0;) {
-          actual.push(...more);
-          more = await readNextRecords(cursor);
-        }
-        await cursor.close();
+        actual.push(...(await drainCursor(cursor)));
         expectRecords(actual, expected, () => `scan across writes, reverse ${reverse}`);
         await compareScan(engine, model, { reverse });
       }
@@ -362,8 +348,7 @@ async function fill(context: CaseContext, engine: Engine): Promise<Model> {
   for (let i = 0; i < 120; i++) keys.push(encodeText(`user${String(i * 7).padStart(5, "0")}`));
   for (const [i, key] of keys.entries()) {
     const value = makePattern(i, i % 11 === 0 ? valueBytesMin : (i * 37) % 400);
-    await engine.put(key, value);
-    model.put(key, value);
+    await putMirrored(engine, model, key, value);
   }
   return model;
 }

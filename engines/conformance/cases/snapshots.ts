@@ -2,6 +2,7 @@
 
 import { WriteBatch } from "../../batch.ts";
 import { encodeText, makePattern } from "../bytes.ts";
+import { batchMirrored, deleteMirrored, expectValue, putMirrored, putNumbered } from "../calls.ts";
 import {
   type ConformanceCase,
   collectRecords,
@@ -20,22 +21,15 @@ export const snapshotsCases: readonly ConformanceCase[] = [
     calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
-      const model = new Model();
-      for (let i = 0; i < 300; i++) {
-        await engine.put(encodeText(`k${i}`), makePattern(i, 30));
-        model.put(encodeText(`k${i}`), makePattern(i, 30));
-      }
+      const model = await putNumbered(engine, 300, 30);
       const before = model.copy();
       const snapshot = engine.snapshot();
       const batch = new WriteBatch();
       for (let i = 0; i < 300; i += 2) {
         batch.put(encodeText(`k${i}`), encodeText("changed")).delete(encodeText(`k${i + 1}`));
         batch.put(encodeText(`n${i}`), encodeText("new"));
-        model.put(encodeText(`k${i}`), encodeText("changed"));
-        model.delete(encodeText(`k${i + 1}`));
-        model.put(encodeText(`n${i}`), encodeText("new"));
       }
-      await engine.batch(batch);
+      await batchMirrored(engine, model, batch);
       for (const i of [0, 1, 150, 299]) {
         expectBytes(
           await engine.get(encodeText(`k${i}`), snapshot),
@@ -97,7 +91,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
         );
         snapshots[at]!.close();
       }
-      expectBytes(await engine.get(key), makePattern(7, 25), "current value");
+      await expectValue(engine, key, makePattern(7, 25), "current value");
     },
   },
   {
@@ -107,11 +101,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
     calls: ["snapshot"],
     async run(context) {
       const engine = await context.open();
-      const model = new Model();
-      for (let i = 0; i < 200; i++) {
-        await engine.put(encodeText(`k${i}`), makePattern(i, 500));
-        model.put(encodeText(`k${i}`), makePattern(i, 500));
-      }
+      const model = await putNumbered(engine, 200, 500);
       const snapshot = engine.snapshot();
       for (let round = 1; round <= 20; round++) {
         for (let i = 0; i < 200; i++)
@@ -141,14 +131,8 @@ export const snapshotsCases: readonly ConformanceCase[] = [
       const write = async (from: number, to: number, round: number | undefined) => {
         for (let i = from; i < to; i++) {
           const key = encodeText(`k${1000 + i}`);
-          if (round === undefined) {
-            await engine.delete(key);
-            model.delete(key);
-          } else {
-            const value = makePattern(i + round, 400);
-            await engine.put(key, value);
-            model.put(key, value);
-          }
+          if (round === undefined) await deleteMirrored(engine, model, key);
+          else await putMirrored(engine, model, key, makePattern(i + round, 400));
         }
       };
       await write(0, 600, 0);

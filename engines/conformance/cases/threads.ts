@@ -7,8 +7,9 @@ import type { Engine } from "../../engine.ts";
 import { yieldToEventLoop } from "../../storage/machine.ts";
 import { createWorkerEntry } from "../../threads/worker-entry.ts";
 import { encodeText } from "../bytes.ts";
+import { expectValue } from "../calls.ts";
 import type { CaseContext, ConformanceCase } from "../case.ts";
-import { expect, expectBytes, expectCode } from "../expect.ts";
+import { expect, expectCode } from "../expect.ts";
 import type { EngineThreadRequest, EngineThreadResponse, ThreadData } from "./thread.ts";
 
 const WORKER_ENTRY = createWorkerEntry(new URL("./thread.ts", import.meta.url));
@@ -116,24 +117,12 @@ export const threadsCases: readonly ConformanceCase[] = [
           () => `the worker thread read ${workerValue} after ${i} was written`,
         );
         await thread.request({ kind: "put", key: "there", value: `${i}` });
-        expectBytes(
-          await engine.get(encodeText("there")),
-          encodeText(`${i}`),
-          "a put by the worker thread",
-        );
+        await expectValue(engine, "there", `${i}`, "a put by the worker thread");
       }
       await thread.request({ kind: "batch", keys: ["x", "y"], value: "both" });
-      expectBytes(
-        await engine.get(encodeText("y")),
-        encodeText("both"),
-        "a batch by the worker thread",
-      );
+      await expectValue(engine, "y", "both", "a batch by the worker thread");
       await thread.close();
-      expectBytes(
-        await engine.get(encodeText("x")),
-        encodeText("both"),
-        "after the worker thread detached",
-      );
+      await expectValue(engine, "x", "both", "after the worker thread detached");
       await putText(engine, "after", "1");
     },
   },
@@ -195,11 +184,11 @@ export const threadsCases: readonly ConformanceCase[] = [
         await writer.request({ kind: "write", key: "c" });
         await Promise.all([reader.terminate(), writer.terminate()]);
         await putBoth(engine, round);
-        expectBytes(await engine.get(encodeText("a")), encodeText(`${round}`), `round ${round}`);
+        await expectValue(engine, "a", `${round}`, `round ${round}`);
       }
       await engine.close();
       const reopened = await context.open(dir);
-      expectBytes(await reopened.get(encodeText("a")), encodeText("3"), "after reopening");
+      await expectValue(reopened, "a", "3", "after reopening");
     },
   },
   {
