@@ -142,15 +142,12 @@ function collectAside(
 /** Finishes the rows only after the crash check, whose verdict they carry. */
 async function* holdRows(
   measuring: AsyncIterable<Row>,
-  { signal, onRowsHeld }: RunObserver,
+  { signal }: RunObserver,
   finish: (measured: Row) => Promise<Row>,
 ): ReturnType<ExecuteSteps> {
   const held: Row[] = [];
   try {
-    for await (const row of measuring) {
-      held.push(row);
-      onRowsHeld?.(held.length);
-    }
+    for await (const row of measuring) held.push(row);
     // Without its check the trial is incomplete, and must not be recorded in the journal.
     if (signal.aborted && held.length > 0) held.push({ ...held.pop()!, partial: true });
   } catch (error) {

@@ -40,8 +40,6 @@ export interface RunObserver {
   readonly instrument?: Instrument | undefined;
   /** Receives what the instrument has found in a run, before its row is yielded. */
   readonly onFindings?: (findings: unknown) => void;
-  /** Receives the number of runs that have ended, while their rows wait for a crash check. */
-  readonly onRowsHeld?: (count: number) => void;
   /** Called when the steps of a workload file begin, and with undefined when they have ended. */
   readonly onSteps?: (limit: StepLimit | undefined) => void;
   /** Asks for the crash check of each store of the trial, and receives its verdicts. */

@@ -175,11 +175,11 @@ export class Scheduler {
       const stop = expiry ? AbortSignal.any([signal, expiry.signal]) : signal;
       const round = new Round(await schedule.planRound(rounds), stopsAtError, stop);
       this.#restore(round);
-      this.#meter.setScheduled({
+      this.#meter.beginRound({
         pending: round.listPending().flatMap(({ runs }) => runs),
         round: round.trials.flatMap(({ runs }) => runs),
         laterRounds: Math.min(wanted, possible) - 1,
-        isNew: rounds === 0,
+        isFirst: rounds === 0,
       });
       const roundStartNs = clock.now();
       await this.#runRound(round);
@@ -233,11 +233,10 @@ export class Scheduler {
   async #runTrial<T extends Trial>(trial: T, round: Round<T>): Promise<void> {
     const { emit, onState, environment } = this.#options;
     const { signal } = round;
-    const meter = this.#meter.meterTrial(trial.runs, emitPhases(emit));
-    const { progress } = meter;
+    using progress = this.#meter.meterTrial(trial.runs, emitPhases(emit));
     const onOutput: RunObserver["onOutput"] = (stream, text) =>
       emit({ type: "output", stream, text });
-    const observer = { signal, progress, onState, onOutput, onRowsHeld: meter.finishRuns };
+    const observer = { signal, progress, onState, onOutput };
     const rows: Row[] = [];
     try {
       for await (const measured of trial.execute(observer)) {
@@ -245,7 +244,6 @@ export class Scheduler {
           environment === undefined ? measured : addEnvironmentHash(measured, environment);
         rows.push(row);
         this.#addRow(row);
-        meter.finishRuns(rows.length);
       }
       const hasAllRows = rows.length > 0 && rows.length === trial.runs.length;
       const isComplete = !signal.aborted || (hasAllRows && rows.every((row) => !row.partial));
@@ -255,8 +253,6 @@ export class Scheduler {
       round.results.set(trial, { trial, rows, isComplete: false, error });
       if (round.stopsAtError) round.failures.push(error);
     }
-    progress.end(undefined);
-    meter.finish();
   }
 
   #store<T extends Trial>({ key }: T, rows: readonly Row[], round: Round<T>): void {

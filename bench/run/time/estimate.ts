@@ -43,11 +43,24 @@ export function estimatePlanMs(
   parallelSimulations: number,
   getRate: RateLookup,
 ): number {
-  return runs.reduce((sum, run) => {
+  const { loadMs, measureMs } = estimateWork(runs, parallelSimulations, getRate);
+  return loadMs + measureMs;
+}
+
+/** Like `estimatePlanMs`, but divided into loading and measuring. */
+export function estimateWork(
+  runs: readonly EstimatedRun[],
+  parallelSimulations: number,
+  getRate: RateLookup,
+) {
+  const work = { loadMs: 0, measureMs: 0 };
+  for (const run of runs) {
     const { loadMs, measureMs } = estimatePhases(run, getRate(run));
-    const concurrency = isVirtual(run) ? parallelSimulations : 1;
-    return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / concurrency;
-  }, 0);
+    const factor = (run.search?.tries ?? 1) / (isVirtual(run) ? parallelSimulations : 1);
+    work.loadMs += factor * loadMs;
+    work.measureMs += factor * measureMs;
+  }
+  return work;
 }
 
 /** @param rate the engine's operations per second, if it was probed */

@@ -1,12 +1,13 @@
 // Tracks how much of the planned work is done, to estimate the remaining time.
 //
-// Work is measured in planned milliseconds, and the pace is the real time that one planned
-// millisecond has taken so far. Loading and measuring have separate paces, because a slow load does
-// not predict the duration of a time-limited run.
+// Work is measured in planned milliseconds. The pace is the real time that one of them has taken in
+// the current schedule, and scales the rest of that schedule. Loading and measuring have separate
+// paces, because a slow load does not predict the duration of a time-limited run.
 
 import type { Clock } from "../../../engines/storage/machine.ts";
+import { sum } from "../../../engines/sum.ts";
 import type { Progress, RunProgress } from "../../measure/progress.ts";
-import { type EstimatedRun, estimatePhases, estimatePlanMs, type RateLookup } from "./estimate.ts";
+import { type EstimatedRun, estimatePlanMs, estimateWork, type RateLookup } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
 
 /**
@@ -15,38 +16,22 @@ import type { RemainingTime } from "./remaining-time.ts";
  */
 const PRIOR_FRACTION = 0.1;
 const PRIOR_MS_MAX = 5000;
-/**
- * The progress of a search for the highest sustainable rate is capped at this fraction, in case it
- * overruns its estimate.
- */
-const SEARCH_FRACTION_MAX = 0.9;
 
-const KINDS = ["load", "measure"] as const;
-type Kind = (typeof KINDS)[number];
+const KINDS = ["loadMs", "measureMs"] as const;
 
-/** Milliseconds by kind of work. */
-type Work = Record<Kind, number>;
-
-export interface TrialMeter {
-  /** Forwards all calls to the original listener, and counts the work that they report. */
-  readonly progress: RunProgress;
-  /** Call it with the number of runs that have ended. */
-  finishRuns(count: number): void;
-  /** Call when the trial has ended, for any reason. */
-  finish(): void;
+/** One kind of work in a schedule, and the real time that its completed part has taken. */
+function createAccount() {
+  return { doneMs: 0, leftMs: 0, spentMs: 0 };
 }
 
-export interface ScheduledWork {
-  /** The runs of the current round that have yet to run. */
+interface RoundWork {
+  /** The runs of the round that have yet to run. */
   readonly pending: readonly EstimatedRun[];
-  /** All runs of the current round, which later rounds are expected to repeat. */
+  /** All runs of the round, which later rounds are expected to repeat. */
   readonly round: readonly EstimatedRun[];
   readonly laterRounds: number;
-  /**
-   * Whether this starts a new schedule, whose work is deducted from the rest of the plan. Otherwise
-   * it corrects the current schedule.
-   */
-  readonly isNew: boolean;
+  /** Whether it starts a schedule, whose work is deducted from the rest of the plan. */
+  readonly isFirst: boolean;
 }
 
 export class WorkMeter {
@@ -59,23 +44,14 @@ export class WorkMeter {
    * Whether the plan has a time estimate. Otherwise only the relative sizes of its work are used.
    */
   #isEstimated = false;
-  readonly #done: Work = { load: 0, measure: 0 };
-  /** The real time spent on the completed work. */
-  readonly #spent: Work = { load: 0, measure: 0 };
-  #chargedNs: number;
-  /**
-   * The current activity of each running trial. A trial that waits for other trials has no entry.
-   */
-  readonly #activities = new Map<RunProgress, Kind | "unplanned">();
-  /** The remaining work of the current schedule. */
-  readonly #scheduled: Work = { load: 0, measure: 0 };
+  #accounts = { loadMs: createAccount(), measureMs: createAccount() };
+  #chargedNs = 0;
   /** The planned work that belongs to later schedules. */
   #laterMs = 0;
 
   constructor(clock: Clock, parallelSimulations: number) {
     this.#clock = clock;
     this.#parallelSimulations = parallelSimulations;
-    this.#chargedNs = clock.now();
   }
 
   estimateMs(runs: readonly EstimatedRun[]): number {
@@ -85,136 +61,106 @@ export class WorkMeter {
   begin(remaining: RemainingTime, totalMs: number): void {
     this.#remaining = remaining;
     this.#laterMs = totalMs;
-    this.#chargedNs = this.#clock.now();
     this.#isEstimated = totalMs > 0;
     if (this.#isEstimated) remaining.update(totalMs);
     else remaining.updateFraction(0);
   }
 
-  setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
+  beginRound({ pending, round, laterRounds, isFirst }: RoundWork): void {
+    if (isFirst) {
+      this.#accounts = { loadMs: createAccount(), measureMs: createAccount() };
+      this.#chargedNs = this.#clock.now();
+    }
     const now = this.#estimateWork(pending);
     const later = this.#estimateWork(round);
-    for (const kind of KINDS) this.#scheduled[kind] = now[kind] + laterRounds * later[kind];
-    if (isNew) this.#laterMs = Math.max(0, this.#laterMs - sum(this.#scheduled));
+    for (const kind of KINDS) {
+      const leftMs = now[kind] + laterRounds * later[kind];
+      this.#accounts[kind].leftMs = leftMs;
+      if (isFirst) this.#laterMs = Math.max(0, this.#laterMs - leftMs);
+    }
   }
 
-  meterTrial(runs: readonly EstimatedRun[], progress: RunProgress): TrialMeter {
-    let finished = 0;
+  /**
+   * Returns a listener that forwards all calls, and counts the work that they report. Dispose of it
+   * when the trial has ended, for any reason.
+   */
+  meterTrial(planned: readonly EstimatedRun[], progress: RunProgress): RunProgress & Disposable {
+    // Each attempt of a search for a rate is reported as a run.
+    const runs = planned.flatMap(({ search, ...run }) => {
+      return Array.from({ length: search?.tries ?? 1 }, () => run);
+    });
+    let ended = 0;
     let isMeasured = false;
-    let runStartNs = this.#clock.now();
-    const counted: Work = { load: 0, measure: 0 };
-    const count = (phaseFraction: number) => {
-      const run = runs[finished];
-      const before = this.#estimateWork(runs.slice(0, finished));
-      const current = this.#estimateWork(run === undefined ? [] : [run]);
+    const counted = { loadMs: 0, measureMs: 0 };
+    const count = (fraction: number) => {
+      const before = this.#estimateWork(runs.slice(0, ended));
+      const current = this.#estimateWork(runs.slice(ended, ended + 1));
       const fractions = isMeasured
-        ? { load: 1, measure: phaseFraction }
-        : { load: phaseFraction, measure: 0 };
-      if (run?.search !== undefined) {
-        // A search repeats its phases an unknown number of times, so only time shows its progress.
-        const elapsedMs = (this.#clock.now() - runStartNs) / 1e6;
-        fractions.measure = Math.min(SEARCH_FRACTION_MAX, elapsedMs / current.measure);
-      }
+        ? { loadMs: 1, measureMs: fraction }
+        : { loadMs: fraction, measureMs: 0 };
       for (const kind of KINDS) {
+        const account = this.#accounts[kind];
         const addedMs = Math.max(0, before[kind] + fractions[kind] * current[kind] - counted[kind]);
         counted[kind] += addedMs;
-        this.#done[kind] += addedMs;
-        this.#scheduled[kind] = Math.max(0, this.#scheduled[kind] - addedMs);
+        account.doneMs += addedMs;
+        account.leftMs = Math.max(0, account.leftMs - addedMs);
       }
       this.#updateEstimate();
     };
-    const beginPhase = (measured: boolean) => {
-      this.#chargeTime();
-      isMeasured = measured;
-      this.#activities.set(progress, findActivity(runs[finished], measured));
+    // The time between runs, such as closing a store, counts as loading: it recurs once per load.
+    const chargeTime = () => {
+      const nowNs = this.#clock.now();
+      const account = this.#accounts[isMeasured ? "measureMs" : "loadMs"];
+      if (runs.length > 0) account.spentMs += (nowNs - this.#chargedNs) / 1e6;
+      this.#chargedNs = nowNs;
     };
-    const finishRuns = (number: number) => {
-      this.#chargeTime();
-      // A trial on a loaded store reports all its runs as one phase.
-      isMeasured &&= runs[number]?.isLoaded === true;
-      if (!isMeasured) this.#activities.delete(progress);
-      finished = number;
-      runStartNs = this.#clock.now();
+    const beginPhase = (measured: boolean, endedRuns: number) => {
+      chargeTime();
+      isMeasured = measured;
+      ended = endedRuns;
       count(0);
     };
-    beginPhase(false);
     return {
-      progress: {
-        ...progress,
-        begin: (label, measured) => {
-          beginPhase(measured);
-          count(0);
-          progress.begin(label, measured);
-        },
-        update: (state) => {
-          count(
-            computePhaseFraction(state, isMeasured ? runs[finished]?.workload.seconds : undefined),
-          );
-          progress.update(state);
-        },
+      ...progress,
+      begin: (label, measured) => {
+        beginPhase(measured, ended);
+        progress.begin(label, measured);
       },
-      finishRuns: (number) => {
-        if (number > finished) finishRuns(number);
+      update: (state) => {
+        chargeTime();
+        count(computePhaseFraction(state, isMeasured ? runs[ended]?.workload.seconds : undefined));
+        progress.update(state);
       },
-      finish: () => finishRuns(runs.length),
+      end: (row) => {
+        if (row !== undefined) beginPhase(false, ended + 1);
+        progress.end(row);
+      },
+      [Symbol.dispose]: () => {
+        beginPhase(false, runs.length);
+        progress.end(undefined);
+      },
     };
   }
 
-  #estimateWork(runs: readonly EstimatedRun[]): Work {
-    const work = { load: 0, measure: 0 };
-    for (const run of runs) {
-      const totalMs = this.estimateMs([run]);
-      const { loadMs, measureMs } = estimatePhases(run, this.getRate(run));
-      const hasLoad = run.search === undefined && loadMs > 0;
-      const load = hasLoad ? totalMs / (1 + measureMs / loadMs) : 0;
-      work.load += load;
-      work.measure += totalMs - load;
-    }
-    return work;
-  }
-
-  /** Divides the time since the last call among the running trials. */
-  #chargeTime(): void {
-    const nowNs = this.#clock.now();
-    const ms = (nowNs - this.#chargedNs) / 1e6;
-    this.#chargedNs = nowNs;
-    // Charge the time between runs, such as closing a store, to loading: it recurs once per load.
-    if (this.#activities.size === 0) this.#spent.load += ms;
-    for (const activity of this.#activities.values()) {
-      if (activity !== "unplanned") this.#spent[activity] += ms / this.#activities.size;
-    }
+  #estimateWork(runs: readonly EstimatedRun[]) {
+    return estimateWork(runs, this.#parallelSimulations, this.getRate);
   }
 
   #updateEstimate(): void {
-    this.#chargeTime();
-    const knownMs = sum(this.#done) + sum(this.#scheduled);
-    if (knownMs + this.#laterMs === 0) return;
+    const accounts = Object.values(this.#accounts).filter((each) => each.doneMs + each.leftMs > 0);
     if (!this.#isEstimated) {
-      this.#remaining?.updateFraction(sum(this.#done) / knownMs);
+      const doneMs = sum(accounts, (each) => each.doneMs);
+      if (doneMs > 0)
+        this.#remaining?.updateFraction(doneMs / (doneMs + sum(accounts, (each) => each.leftMs)));
       return;
     }
-    let remainingMs = knownMs === 0 ? this.#laterMs : 0;
-    for (const kind of KINDS) {
-      const doneMs = this.#done[kind];
-      const scheduledMs = this.#scheduled[kind];
-      if (doneMs + scheduledMs === 0) continue;
-      // Later schedules are expected to have the same mix of work as those so far.
-      const leftMs = scheduledMs + (this.#laterMs * (doneMs + scheduledMs)) / knownMs;
+    const scheduleMs = sum(accounts, ({ doneMs, leftMs, spentMs }) => {
       const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_FRACTION * (doneMs + leftMs));
       const assumedMs = Math.max(0, priorMs - doneMs);
-      remainingMs += (leftMs * (this.#spent[kind] + assumedMs)) / (doneMs + assumedMs);
-    }
-    this.#remaining?.update(remainingMs);
+      return (leftMs * (spentMs + assumedMs)) / (doneMs + assumedMs);
+    });
+    if (scheduleMs + this.#laterMs > 0) this.#remaining?.update(scheduleMs + this.#laterMs);
   }
-}
-
-function sum({ load, measure }: Work): number {
-  return load + measure;
-}
-
-function findActivity(run: EstimatedRun | undefined, isMeasured: boolean): Kind | "unplanned" {
-  if (run === undefined) return "unplanned";
-  return isMeasured || run.search !== undefined ? "measure" : "load";
 }
 
 /**

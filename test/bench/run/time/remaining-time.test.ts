@@ -65,7 +65,7 @@ function createTrial(clock: FakeClock, slowness: Slowness, run: EstimatedRun): T
   return {
     runs: [run],
     async *execute({ progress }) {
-      for (const isMeasured of [false, true]) {
+      for (const isMeasured of repeat(run.search?.tries ?? 1, [false, true]).flat()) {
         progress.begin("phase", isMeasured);
         const ms = isMeasured ? measureMs * slowness.measure : loadMs * slowness.load;
         const total = Math.ceil(ms / PROGRESS_EVERY_MS);
@@ -79,8 +79,8 @@ function createTrial(clock: FakeClock, slowness: Slowness, run: EstimatedRun): T
             opsPerSec: 1,
           });
         }
+        progress.end(isMeasured ? ROW : undefined);
       }
-      progress.end(ROW);
       yield ROW;
     },
   };
@@ -208,13 +208,12 @@ describe("the estimate is steady, never zero, and converges", () => {
     expectAccurate(found, 0.6, 0.2);
   });
 
-  test("during a rate search, whose phases do not indicate when it will end", async () => {
+  test("during a rate search, whose attempts yield one row", async () => {
     const search = { ...REAL, search: { tries: 10 } } as EstimatedRun;
     const found = await traceEstimates([search], (trial) => [
-      { planRound: () => [trial(10, search)] },
+      { planRound: () => [trial(1, search)] },
     ]);
-    const early = found.estimates.filter(({ atMs }) => atMs < 0.9 * found.totalMs);
-    expectAccurate({ ...found, estimates: early }, 0, 0);
+    expectAccurate(found, 0, 0);
   });
 
   test("over several schedules in a row", async () => {
