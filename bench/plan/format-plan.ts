@@ -25,7 +25,7 @@ export function formatFactors(factors: Factors): string {
 }
 
 /** Settings that the label of a run already includes, in addition to its engine settings. */
-const SETTINGS_IN_LABEL = "engine workload target store nodes n r w reads writes".split(" ");
+const SETTINGS_IN_LABEL = "engine workload store nodes n r w reads writes".split(" ");
 
 /** Adds the settings that vary to each label: `lsm workloada, valueBytes 400`. */
 export function withFactors(
@@ -38,12 +38,7 @@ export function withFactors(
   });
   if (others.length === 0) return progress;
   const text = formatFactors(Object.fromEntries(others));
-  return {
-    begin: (label, timed) => progress.begin(`${label}, ${text}`, timed),
-    update: (state) => progress.update(state),
-    end: (row) => progress.end(row),
-    reportSkipped: (line) => progress.reportSkipped(line),
-  };
+  return { ...progress, begin: (label, timed) => progress.begin(`${label}, ${text}`, timed) };
 }
 
 /**

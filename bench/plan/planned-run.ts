@@ -176,8 +176,6 @@ export interface PlannedRun extends PlannedLoad {
   readonly engine: string;
   /** Set if `engine` names a version and the plan has another, so that its rows must name it. */
   readonly hasOtherVersion?: true;
-  /** The name that the tables will give its store. Default: one that is built from its settings. */
-  readonly progressName?: string;
   /** Distinguishes the run in the progress from another one with the same store and levels. */
   readonly progressNote?: string;
   /** The alias of the engine's entry in an experiment file, used to label the row. */

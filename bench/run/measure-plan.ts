@@ -18,7 +18,6 @@ import type { ExperimentPlan, ExperimentRun, ExperimentTrial } from "../plan/pla
 import { createEmptyRow } from "../targets/empty-row.ts";
 import type { Executor } from "./executor.ts";
 import type { TrialKey } from "./journal/journal.ts";
-import { type LabelRow, type ProgressName, planProgressNames } from "./progress-names.ts";
 import { markFoundKeys } from "./rows/found-keys.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -47,7 +46,7 @@ export interface PlanOptions {
   /** Returns the key of a trial in the journal. Default: the indexes of its runs. */
   readonly identify?: (trial: ExperimentTrial) => TrialKey;
   /** Names a row. Default: by the factors and aliases of its run. */
-  readonly label?: LabelRow;
+  readonly label?: (row: Row, run: ExperimentRun, trial: ExperimentTrial) => Row;
   /** Called when a store fails, unless the protocol retries it. */
   readonly onFailure?: (error: Error, trial: ExperimentTrial, observer: RunObserver) => void;
 }
@@ -62,10 +61,7 @@ export async function measurePlan(
   options: PlanOptions,
 ): Promise<PlanOutcome> {
   const failed = new Set<Configuration>();
-  const names = planProgressNames(plan.trials, options.label ?? labelByFactors);
-  const trials = plan.trials.map((trial) => {
-    return requestTrial(trial, plan, options, failed, names.get(trial));
-  });
+  const trials = plan.trials.map((trial) => requestTrial(trial, plan, options, failed));
   const schedule = { planRound: () => trials };
   const { results, failure } = await driveTrials(scheduler, options.execute, schedule);
   const measured = results.flatMap(({ trial: { request }, rows }) => {
@@ -129,14 +125,10 @@ function requestTrial(
   { protocol: { stop } }: ExperimentPlan,
   { identify = identifyByIndexes, label = labelByFactors, onFailure }: PlanOptions,
   failed: Set<Configuration>,
-  shown: ProgressName | undefined,
 ): TrialRequest & { readonly trial: ExperimentTrial } {
   const { runs, rehearsal = [], isAgeing, configuration } = trial;
-  const { settings, search } = configuration;
-  const { factors } = shown ?? configuration;
-  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => {
-    return { ...run, ...(shown && { progressName: shown.name }) };
-  });
+  const { settings, search, factors } = configuration;
+  const plain = runs.map(({ factors: _, split: __, search: ___, ...run }) => run);
   return {
     trial,
     planned: { runs: plain, rehearsal, ...(isAgeing && { isAgeing }) },

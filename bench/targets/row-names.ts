@@ -36,8 +36,8 @@ export function describeClusterForRows(
 }
 
 /**
- * Names a store in the progress, unless its run has a name. Of a cluster's settings, it keeps the
- * size and levels, as `quorum` writes them: `lsm (3 nodes, R=1 W=2)`.
+ * Names a store in the progress. Of a cluster's settings, it keeps the size and levels, as `quorum`
+ * writes them: `lsm (3 nodes, R=1 W=2)`.
  */
 export function formatProgressName(
   { name, store, cluster }: RunTarget["module"],

@@ -31,6 +31,7 @@ import {
   type SharedWorkload,
 } from "../../measure/shared-workload.ts";
 import type { MeasuredStore } from "../../measure/store.ts";
+import { sleep } from "../../measure/time/timer.ts";
 import { throttleToCompactions } from "../../measure/without-debt.ts";
 import { withLaterSeed } from "../../plan/later-seeds.ts";
 import type { KeptFolder, PlannedRun, RunFault } from "../../plan/planned-run.ts";
@@ -326,9 +327,10 @@ export class Execution {
   }
 
   get #label(): string {
-    const { progressName = formatProgressName(this.#target.module), progressNote } = this.#run;
+    const { as: alias, progressNote } = this.#run;
+    const name = (isEmbedded(this.#run) && alias) || formatProgressName(this.#target.module);
     const faults = describeActiveFaults(this.#permanentFaults, 0);
-    return [`${progressName} ${this.#benchmark}`, progressNote, faults].filter(Boolean).join(", ");
+    return [`${name} ${this.#benchmark}`, progressNote, faults].filter(Boolean).join(", ");
   }
 
   /** These belong in the label, because their run otherwise repeats a healthy one. */
@@ -367,20 +369,11 @@ export class Execution {
   }
 
   /** Rejects as soon as a process of the store has exited unplanned. */
-  #wait(ns: number): Promise<void> {
+  async #wait(ns: number): Promise<void> {
     const { timer, exited } = this.#target;
-    return new Promise((resolve, reject) => {
-      exited?.throwIfAborted();
-      const onExit = () => {
-        cancel();
-        reject(exited!.reason);
-      };
-      exited?.addEventListener("abort", onExit);
-      const cancel = timer.after(ns, () => {
-        exited?.removeEventListener("abort", onExit);
-        resolve();
-      });
-    });
+    exited?.throwIfAborted();
+    await sleep(timer, ns, exited);
+    exited?.throwIfAborted();
   }
 
   /** Loads the records without measuring. */

@@ -9,16 +9,15 @@ function listLabels(err: string): string[] {
   return [...err.matchAll(/^\[\d+\/\d+\] (.*): [\d.]+.?\w? ops\/s/gm)].map(([, it]) => it!).sort();
 }
 
-test("the progress names engines as the table does", async () => {
+test("the progress names an engine by its label, or else by its settings", async () => {
   const engines = "lsm,lsm compaction=tiered,plain=lsm compress=false";
   const workload = ["--workload", "workloadc", "--records", "20", "--operations", "20"];
-  const { out, err } = await fakeCli("engines", "--engines", engines, ...workload);
-  const names = ["lsm tiered", "lsm", "plain"];
+  const { err } = await fakeCli("engines", "--engines", engines, ...workload);
+  const names = ["lsm compaction=tiered", "lsm", "plain"];
   expect(listLabels(err)).toEqual(names.map((name) => `${name} workloadc`));
-  for (const name of names) expect(out).toMatch(new RegExp(`^${name} {2,}1 `, "m"));
 });
 
-test("the progress names clusters as the table does, and shows an active fault", async () => {
+test("the progress tells clusters apart, and shows an active fault", async () => {
   const dir = newDir();
   const file = path.join(dir, "hints.yaml");
   const experiment = [
@@ -31,10 +30,9 @@ test("the progress names clusters as the table does, and shows an active fault",
     "repeat: 1",
   ];
   fs.writeFileSync(file, experiment.join("\n"));
-  const { out, err } = await cli("run", file, "--out", path.join(dir, "out"));
-  for (const name of ["with hints", "no hints"]) {
-    expect(out).toMatch(new RegExp(`^${name} {2,}1 `, "m"));
-    const lines = err.split("\n").filter((line) => line.includes(`] ${name} workloada: `));
+  const { err } = await cli("run", file, "--out", path.join(dir, "out"));
+  for (const name of ["hints on", "hints off"]) {
+    const lines = err.split("\n").filter((line) => line.includes(` workloada, ${name}: `));
     expect(lines.flatMap((line) => /n2 paused|fault ended/.exec(line) ?? [])).toEqual([
       "n2 paused",
       "fault ended",

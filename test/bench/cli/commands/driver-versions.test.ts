@@ -294,7 +294,7 @@ test("a cluster has the version in its name only beside another version", async 
     "bbolt@1.4.3 x3 n3 QUORUM processes: 1.4.3",
   ]);
   expect(both.rows.map(getEngineLabel).sort()).toEqual(["bbolt", "bbolt@1.4.3"]);
-  expect(both.err).toContain("] bbolt@1.4.3 workloadc");
+  expect(both.err).toContain("] bbolt@1.4.3 (3 nodes, ");
 });
 
 test("a claim finds the cluster of a version", async () => {
