@@ -337,9 +337,8 @@ async function answerOne(
   const { spec, session, stores, timetable } = shared;
   const { program = "npx ringbench" } = shared.options;
   const { engines, scale } = question;
-  const { onLoad } = timetable;
   const timesEveryReopen = question.requirements.some(({ metric }) => metric === REOPEN);
-  const host = { session, scheduler, deadline, onLoad, timesEveryReopen };
+  const host = { session, scheduler, deadline, timesEveryReopen };
   const options = { ...toTrialSettings(question, session), ...host };
   try {
     if (deadline !== undefined && deadline.remainingMs < computeLowerBoundMs(question)) {

@@ -20,16 +20,19 @@ export function buildTuningTable({
     textColumns: [0, 4],
     rows: tunings.map((tuning) => {
       const { defaults, tuned } = tuning;
-      const gain = tuned?.gain;
       return [
         formatEngineLabel(defaults.engine, baselines),
         formatRateCell(defaults),
         formatRateCell(tuned),
-        gain === undefined ? ABSENT : `${formatDigits(gain.ratio)} (${formatSpeedupRange(gain)})`,
+        formatGain(tuned?.gain),
         describeProfiles(tuning),
       ];
     }),
   };
+}
+
+export function formatGain(gain: Candidate["gain"]): string {
+  return gain === undefined ? ABSENT : `${formatDigits(gain.ratio)} (${formatSpeedupRange(gain)})`;
 }
 
 function formatRateCell(candidate: Candidate | undefined): string {

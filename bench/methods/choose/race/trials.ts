@@ -43,7 +43,7 @@ import {
 import { toRepeatable } from "../questions/workload.ts";
 import { startLoading } from "./deadline.ts";
 import { formatInterimTable } from "./interim.ts";
-import { type LoadDelay, watchLoad } from "./load-watch.ts";
+import { watchLoad } from "./load-watch.ts";
 import { RELOAD_SPEEDUP, ROUNDS_MIN, type RoundEstimate, SUSTAINED_SETTLING_MS } from "./rounds.ts";
 
 export interface SideBySideOptions extends TrialSettings {
@@ -62,8 +62,6 @@ export interface SideBySideOptions extends TrialSettings {
   readonly timesEveryReopen?: boolean;
   /** Whether the engines' rates so far are of no interest to the user. Default: false. */
   readonly hidesInterimTable?: boolean;
-  /** Called as a long load progresses, and when a load has ended. */
-  readonly onLoad?: (delay: LoadDelay) => void;
 }
 
 interface EngineTrial extends TrialRequest {
@@ -123,7 +121,7 @@ export class SideBySide {
   /** Loads the stores of the first round. */
   async load(): Promise<void> {
     const { deadline } = this;
-    const { scheduler, shape, workloads, continuesStores } = this.#options;
+    const { scheduler, session, shape, workloads, continuesStores } = this.#options;
     const trials: EngineTrial[] = [];
     for (const [i, record] of this.records.entries()) {
       if (record.notMeasured) continue;
@@ -149,13 +147,8 @@ export class SideBySide {
         // Under a deadline, each load has its own share of the time.
         demand: deadline ? undefined : { group: "loads", bytes, diskBytes },
         observe: (observer) => {
-          return watchLoad(
-            trial.record,
-            trial.observe!(observer),
-            this.#options,
-            loading,
-            laterLoads,
-          );
+          const { record, observe } = trial;
+          return watchLoad(record, observe!(observer), session.clock, loading, laterLoads);
         },
         // The progress counts all loads, also that of an engine that could not be planned.
         isCancelled: () => false,

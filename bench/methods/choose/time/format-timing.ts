@@ -94,20 +94,6 @@ export function listOmissions(question: PreparedQuestion): string[] {
   ];
 }
 
-/** Says how the plan was fitted into a deadline of `seconds`, if it had to be. */
-export function explainFit(questions: readonly PreparedQuestion[], seconds: number): string[] {
-  const isShorter = questions.some((question) => {
-    const { fit: _, ...complete } = question;
-    return estimateStages(question).trialsMs < estimateStages(complete).trialsMs;
-  });
-  const cuts = [
-    ...(isShorter ? ["the trials get less than --seconds"] : []),
-    ...new Set(questions.flatMap(listOmissions)),
-  ];
-  if (cuts.length === 0) return [];
-  return [`to meet ${formatDeadlineFlag(seconds)}, ${joinWithConjunction(cuts)}`];
-}
-
 /**
  * Builds the note below an answer.
  *

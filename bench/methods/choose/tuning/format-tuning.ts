@@ -8,7 +8,6 @@
 import { PRACTICAL_SECONDS_MAX } from "../../../../reports/analysis/practical-time.ts";
 import { DEFAULT_MARGIN } from "../../../../reports/analysis/statistics/compare.ts";
 import {
-  ABSENT,
   formatBytes,
   formatDigits,
   formatMemory,
@@ -22,11 +21,12 @@ import {
   describeTrialsNeeded,
   formatSpeedupRange,
 } from "../../../../reports/text/choice/sentences.ts";
-import { explainExclusion } from "../../../../reports/text/choice/tunings.ts";
+import { explainExclusion, formatGain } from "../../../../reports/text/choice/tunings.ts";
 import { TOO_SMALL } from "../../../../reports/text/comparison-text.ts";
 import { formatDriverShare } from "../../../../reports/text/driver-share-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/layout/table.ts";
 import { formatAnswerLines, splitSentences } from "../../../../reports/text/layout/wrap.ts";
+import { capitalize } from "../../../../reports/text/lead-text.ts";
 import { describeLeftOut } from "../../../../reports/text/left-out-text.ts";
 import {
   type Candidate,
@@ -56,10 +56,6 @@ export function findChallenger({ tried, proof }: Tuning): Candidate | undefined 
 function getBaselineName({ tried }: Tuning): string {
   const isGiven = Object.keys(tried.candidates[0]!.settings).length > 0;
   return isGiven ? "your settings" : "the defaults";
-}
-
-function formatGain({ gain }: Candidate): string {
-  return gain === undefined ? ABSENT : `${formatDigits(gain.ratio)} (${formatSpeedupRange(gain)})`;
 }
 
 /** Formats the recommendation in a few sentences. */
@@ -100,7 +96,7 @@ export function formatTuningAnswer(tuning: Tuning): string {
           ...describeTimeNeeded(tuning),
         ];
   const shares = describeTraceShares([getChosenCandidate(tuning)]);
-  return [...sentences.map(toSentence), ...shares].join(" ");
+  return [...sentences.map((text) => `${capitalize(text)}.`), ...shares].join(" ");
 }
 
 /** Explains why the defaults are kept. */
@@ -110,10 +106,6 @@ function describeOutcome(tuning: Tuning): string {
   if (outcome === "no-candidate") return `keep ${baseline}`;
   if (outcome === "no-gain") return `keep ${baseline}, since no profile is ${MARGIN_TEXT} faster`;
   return "too close to call";
-}
-
-function toSentence(text: string): string {
-  return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 }
 
 function describeLead(challenger: Candidate | undefined, baseline: string): string {
@@ -167,7 +159,7 @@ export function formatTuningCells(tuning: Tuning): [answer: string, evidence: st
   if (verdict !== "better" && verdict !== "as-good") return ["none", verdict.replace("-", " ")];
   if (challenger === undefined) return [getBaselineName(tuning), "no profile remains"];
   const name = challenger.profiles.join(" + ");
-  const gain = formatGain(challenger);
+  const gain = formatGain(challenger.gain);
   if (verdict === "better") return [name, gain];
   const answer = findOutcome(tuning) === "inconclusive" ? "inconclusive" : getBaselineName(tuning);
   return [answer, `${name}: ${gain}`];
@@ -217,7 +209,10 @@ function formatStageTable(
     },
     candidate.profiles.length === 0
       ? ""
-      : { text: formatGain(candidate), mark: hasWon(candidate) ? ("best" as const) : undefined },
+      : {
+          text: formatGain(candidate.gain),
+          mark: hasWon(candidate) ? ("best" as const) : undefined,
+        },
     formatMemory(candidate.engineMemoryBytes),
     formatBytes(candidate.diskBytes),
     ...[candidate.readP99Ns, candidate.writeP99Ns].map(formatNanoseconds),

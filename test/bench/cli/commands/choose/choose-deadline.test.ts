@@ -51,9 +51,6 @@ test("a deadline that is long enough changes neither the trials nor the answer",
 test("a deadline overrides --seconds, and the verdict keeps its text and exit code", async () => {
   const run = await choose("--engines lsm,hashlog --seconds 3600 --growth on --verbose", "60s");
   expect(run.exit).toBe(0);
-  expect(run.err).toContain(
-    "to meet --deadline 1min, the trials get less than --seconds and the smaller store is left out",
-  );
   expect(run.out).toContain("Recommended: hashlog");
   expect(run.out.replace(/\n +/g, " ")).toContain(
     "Cut short by --deadline 1min: hashlog had no complete sustained run; the smaller store is " +

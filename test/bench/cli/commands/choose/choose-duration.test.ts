@@ -108,22 +108,3 @@ test.each([
   const { out } = await cliWith(timed, "choose", ...args, ...rest);
   expect(JSON.parse(out).starts).toBe(expected);
 });
-
-test.each([
-  { loadMs: 100, corrections: [] },
-  {
-    loadMs: 300_000,
-    corrections: [
-      "lsm loads more slowly than assumed: about 6 min in total",
-      "hashlog loads more slowly than assumed: about 11 min in total",
-    ],
-  },
-])(
-  "the total is corrected only if loading is far slower: $loadMs ms",
-  async ({ loadMs, corrections }) => {
-    const timed = withOneDataSet(createTimedExecutor({ loadMs: () => loadMs }));
-    const args = ["--engines", "lsm,hashlog", "--data", "100kB", "--seconds", "30"];
-    const { err } = await cliWith(timed, "choose", ...args, "--dir", newDir());
-    expect(err.split("\n").filter((line) => line.includes("assumed"))).toEqual(corrections);
-  },
-);
