@@ -260,7 +260,7 @@ function reportWrongWork<Details>(
   return stores.size > 0;
 }
 
-export function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
+function formatCommandLine({ program }: CliContext, args: readonly string[]): string {
   return `${program} ${formatCommand(hideSecrets({ command: args }).command)}`;
 }
 

@@ -11,9 +11,7 @@ function suggestMix(...properties: readonly string[]): string {
   return `use --suite patterns --benchmarks mix ${flags.join(" ")}`;
 }
 
-const NO_EQUIVALENT = "ringbench has no equivalent";
-
-/** Advice for the db_bench benchmarks that ringbench does not support under the same name. */
+/** The db_bench benchmarks whose work ringbench does under another name. */
 const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     // The default of --readwritepercent is 90.
@@ -27,27 +25,14 @@ const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
     fillseqdeterministic: "use --benchmarks fillseq",
     readtocache: "use --benchmarks readseq",
     compactall: "use --benchmarks compact",
-    "filluniquerandom filluniquerandomdeterministic":
-      `${NO_EQUIVALENT}; fillseq writes every key once, but in order, and a read benchmark ` +
-      "that does not follow a fill loads every key itself",
-    "compact0 compact1": `${NO_EQUIVALENT}; compact compacts the entire store`,
-    deleteseq: `${NO_EQUIVALENT}; deleterandom deletes in random order`,
     readrandomfast: "use --benchmarks readrandom",
-    seekrandomwhilewriting:
-      `${NO_EQUIVALENT}; seekrandom seeks without a concurrent writer, ` +
-      "and readwhilewriting has a writer but does not seek",
     waitforcompaction: "remove it, since each benchmark already waits for earlier compactions",
     "stats levelstats memstats sstables resetstats":
       "remove it, since --json has the engine's statistics in each row, and --watch prints them",
-    "mergerandom readrandommergerandom readwhilemerging seekrandomwhilemerging": NO_EQUIVALENT,
-    "getmergeoperands readrandomoperands appendrandom readwhilescanning newiterator": NO_EQUIVALENT,
-    "fillseekseq randomtransaction randomreplacekeys randomwithverify flush": NO_EQUIVALENT,
-    "crc32c xxhash xxhash64 xxh3 compress uncompress acquireload": NO_EQUIVALENT,
-    "heapprofile backup restore verifychecksum": NO_EQUIVALENT,
   }).flatMap(([names, advice]) => names.split(" ").map((name) => [name, advice] as const)),
 );
 
-/** Returns advice for every name that only db_bench supports; undefined if there are none. */
+/** Returns advice for every name that has a replacement; undefined if there are none. */
 export function explainDbBenchBenchmarks(names: readonly string[]): string | undefined {
   const lines = [...new Set(names)].flatMap((name) => {
     // readrandom[X5-W1] runs five times, after one run to warm up.

@@ -34,7 +34,6 @@ import {
 } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { toClusterSettings } from "../../stores/cluster/measured-cluster.ts";
-import { checkDataFolder } from "../../system/folders.ts";
 import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { isDatabase, isEmbedded } from "../../targets.ts";
@@ -110,10 +109,6 @@ export async function prepareEngines(
     describe: (scheduler) => describePlan(plan.trials, benchmarks, labels, scheduler),
     async measure(scheduler) {
       const { failed, rows, ...outcome } = await compare(plan, labels, execute, scheduler);
-      if (outcome.partial && session.out !== undefined) {
-        const isKept = plan.trials.map((trial) => scheduler.isDone(labels.identify(trial)));
-        session.warn(describeSavedTrials(isKept));
-      }
       const skipped = [...stores.skipped, ...failed];
       const clusters = listClusters(stores, served);
       const first = plan.runs.find(({ index }) => index === 0);
@@ -155,7 +150,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   const generators = checkCores(cores, Math.max(...clients), "--clients");
   await session.allowMemoryLimits(part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? []);
   const kept = await openKeptStores(session, options.keep);
-  const dataParent = chooseDataParent(options, session);
+  const dataParent = resolveDataFolder(session, options, session.out);
   await checkRealRun(session, () => checkResumableFolder(session.out));
   if (spec.cold) checkColdCacheSupport(dataParent);
   const names = part.engine.map(({ name }) => name);
@@ -230,13 +225,6 @@ function checkKeepOption({ suite, benchmarks }: SuiteRequest): void {
   );
 }
 
-function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): string {
-  if (keep !== undefined)
-    return resolveDataFolder(session, { keep, ...(dir !== undefined && { dir }) });
-  const usesOutputFolder = dir === undefined && session.out !== undefined;
-  return checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? session.out);
-}
-
 /** Returns the defaults that depend on other fields. */
 function deriveDefaults({ part, named: benchmarks }: SuiteRequest) {
   const { records, operations, value } = part.workload[0]!;
@@ -261,20 +249,6 @@ function identifyInputs(requested: readonly RunSettings[], benchmarks: readonly 
     programs: programs.map(({ name, version }) => `${name} ${version}`),
     files: statFiles(programs.flatMap(({ argv }) => argv)),
   };
-}
-
-/**
- * Describes how much of an interrupted run can be resumed.
- *
- * @param isKept for each trial, whether it is saved in the journal
- */
-function describeSavedTrials(isKept: readonly boolean[]): string {
-  const kept = isKept.filter(Boolean).length;
-  if (kept === 0) return "no store has finished all benchmarks, so there is nothing to resume";
-  const trials = `${kept} of ${isKept.length} trials (all benchmarks on one store)`;
-  const remainder =
-    "the remaining trials restart from their first benchmark when the run is resumed";
-  return `${trials} ${kept === 1 ? "is" : "are"} saved; ${remainder}`;
 }
 
 /** With fewer operations, the 99.99th percentile is the maximum. */

@@ -36,7 +36,7 @@ import { describeShortRuns } from "../../run/rows/short-runs.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { KEPT_STORES } from "../../run/stores/disk-space.ts";
-import { openKeptStores } from "../../run/stores/kept-folder.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/stores/kept-folder.ts";
 import { markVersion, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import {
@@ -47,7 +47,6 @@ import {
 import { DB_BENCH } from "../../spec/external-stores.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { hasEffect } from "../../spec/unused-settings.ts";
-import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { isAttached, isCalculated, isEmbedded, isVirtual } from "../../targets.ts";
 import { removeDeadRuns } from "./leftovers.ts";
@@ -106,8 +105,7 @@ export async function prepareExperiment(
   const { out, isDryRun } = session;
   const { keep, dir, select } = options;
   if (out !== undefined && !isDryRun) await removeDeadRuns(session, out, select !== undefined);
-  const usesOutputFolder = dir === undefined && out !== undefined;
-  const dataParent = checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? out);
+  const dataParent = resolveDataFolder(session, { dir }, out);
   const planned = await planExperiment(experiment, options, session, dataParent);
   const { plan, claims, title } = planned;
   const part = select?.(plan.runs);

@@ -10,12 +10,18 @@ import type { Session } from "../benchmark.ts";
 import { checkRealRun } from "../dry-run.ts";
 import { KeptStores, refuseForeignFiles } from "./kept-stores.ts";
 
-/** Returns the directory for all data. Throws UsageError as `checkFolder` does. */
+/**
+ * Returns the directory for all data. Throws UsageError as `checkFolder` does.
+ *
+ * @param out the output folder, if it is the default
+ */
 export function resolveDataFolder(
   context: WarningSink,
   { keep, dir }: { readonly keep?: string | undefined; readonly dir?: string | undefined },
+  out?: string,
 ): string {
-  if (keep === undefined) return checkDataFolder(context, "--dir", dir);
+  const label = dir === undefined && out !== undefined ? "--out" : "--dir";
+  if (keep === undefined) return checkDataFolder(context, label, dir ?? out);
   if (dir === undefined) return path.resolve(keep);
   throw new UsageError(
     "--keep and --dir cannot be used together; use --keep to keep " +

@@ -2,17 +2,22 @@
 
 import type { Command } from "commander";
 import { ENGINES_FIELDS, FAULTS } from "../../../methods/engines/spec.ts";
+import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { parseTimeIn } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
+import { startsRealNodes } from "../../../targets.ts";
 import type { CliContext } from "../../context.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
 import { IntervalLines } from "../../terminal/interval-lines.ts";
-import { formatCommandLine, runMeasuringCommand } from "../../terminal/measuring.ts";
+import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { suggestAfterComparison } from "../../terminal/next-step.ts";
 import { printResult } from "../../terminal/print-result.ts";
 import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
-import { NO_NETWORK, planNetworkCommand } from "./network-notice.ts";
+
+const NO_NETWORK =
+  "these nodes share one thread and have no network, so a level that waits for more replicas may " +
+  "even seem faster; compare levels with `ringbench quorum --target processes`";
 
 export function createEnginesCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return defineEnginesFlags().action(async (_flags: EnginesFlags, command: Command) => {
@@ -34,23 +39,18 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       ? undefined
       : new IntervalLines(parseTimeIn("s", "--stats-interval-seconds", interval, { min: 0.1 }));
   const { prepareEngines } = await import("../../../methods/engines/method.ts");
-  let onNetwork: string[] | undefined;
   return runMeasuringCommand(context, command, {
     out,
     printsReportPath: true,
     isWatching: flags.watch === true,
     prepare: async (session) => {
       const benchmark = await prepareEngines(spec, { dir, keep }, session);
-      onNetwork = planNetworkCommand(benchmark.plan.runs, spec);
-      if (onNetwork) session.warn(`${NO_NETWORK} ${formatCommandLine(context, onNetwork)}`);
+      if (comparesLevels(benchmark.plan.runs)) session.warn(NO_NETWORK);
       return benchmark;
     },
     onEvent: (event, display) => intervalLines?.onEvent(event, display),
     findEngine: (row, { details }) => details.labels.findEngine(row),
-    suggest: (finished) => {
-      if (onNetwork === undefined) return suggestAfterComparison(finished);
-      return { purpose: "compare the levels on node processes", args: onNetwork };
-    },
+    suggest: (finished) => suggestAfterComparison(finished),
     print: (outcome) => {
       return printResult(context, outcome, {
         json: flags.json === true,
@@ -59,4 +59,9 @@ async function compare(context: CliContext, command: Command, spec: Spec): Promi
       });
     },
   });
+}
+
+function comparesLevels(runs: readonly PlannedRun[]): boolean {
+  const clusters = runs.filter(startsRealNodes).map(({ cluster }) => cluster!);
+  return new Set(clusters.map(({ read, write }) => JSON.stringify([read, write]))).size > 1;
 }

@@ -71,7 +71,6 @@ async function interruptInSecondRound(args = TWO_REPEATS) {
 describe("an interrupted comparison", () => {
   test("resumes with the missing trials, and ends like an uninterrupted one", async () => {
     const { folder, err } = await interruptInSecondRound();
-    expect(err).toContain("2 of 4 trials (all benchmarks on one store) are saved");
     expect(err).toContain("to resume, run: ringbench engines --engines memory,hashlog");
     const kept = readResult(folder).rows.filter(({ run }) => run === 1);
 
@@ -108,7 +107,6 @@ describe("an interrupted comparison", () => {
     const shouldInterrupt = ({ workload }: PlannedRun) => workload.name === "workloadc";
     const { exit, err } = await runEngines(["--engines", "memory", ...SUITE], out, shouldInterrupt);
     expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
-    expect(err).toContain("there is nothing to resume");
     expect(err).not.toContain("to resume, run");
     // Only the same command may replace the partial result.
     await expectRefused(["--engines", "hashlog", ...SUITE], out, /contains the runs of another/);

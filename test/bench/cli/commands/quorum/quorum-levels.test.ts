@@ -167,9 +167,7 @@ describe("engines --nodes", () => {
 
   test("with several levels names a command with a network, and prints a grid", async () => {
     const { err, out } = await run(`${ENGINES} --level ONE,ALL`);
-    const [, command] = /have no network.*run: ringbench (.*)/.exec(err)!;
-    expect(command).toMatch(/^quorum --engine lsm,memory --level ONE,ALL .*processes --value 1000/);
-    expect((await run(`${command} --operations 100`)).clusters).toHaveLength(2);
+    expect(err).toMatch(/have no network.*`ringbench quorum --target processes`/);
     expect(out).toMatch(/^YCSB A\n.*^engine +level.*^ALL took 3\.00 times as long as ONE/ms);
   });
 
