@@ -6,6 +6,7 @@ import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
 import { RingError } from "../../cluster/ring/ring-error.ts";
 import type { StrayCallError } from "../../cluster/simulation/world/guard.ts";
 import { VersioningError } from "../../cluster/versioning/errors.ts";
+import { findErrorPosition } from "../../engines/error-position.ts";
 import { EngineError, type EngineErrorCode } from "../../engines/errors.ts";
 import { HistogramError } from "../../reports/hdr/errors.ts";
 import type { ReportErrorCode } from "../../reports/model/document.ts";
@@ -160,23 +161,11 @@ function formatCodedError(error: CodedError): string {
 function formatEngineError(error: EngineError): string {
   const file = error.file === undefined || error.message.includes(error.file) ? "" : error.file;
   const offset = error.offset === undefined ? "" : `offset ${error.offset}`;
-  const location = error.code === "ENGINE_UNAVAILABLE" ? findSourceLocation(error.cause) : "";
+  const position = error.code === "ENGINE_UNAVAILABLE" && findErrorPosition(error.cause);
+  const location = position && `at ${position}`;
   const missingParts = error.message.includes(offset) ? [file] : [file, offset];
   const where = [...missingParts, location].filter(Boolean).join(", ");
   return joinLines(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
-}
-
-/**
- * Returns the source location of an error: for a syntax error, the file and line that Node prints
- * before the stack trace, and otherwise the first stack frame outside Node. Empty if unknown.
- */
-function findSourceLocation(error: unknown): string {
-  if (!(error instanceof Error) || error.stack === undefined) return "";
-  const lines = error.stack.split("\n");
-  const syntaxErrorMatch = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
-  if (syntaxErrorMatch !== null) return `at ${syntaxErrorMatch[1]}`;
-  const frame = lines.find((line) => /^\s+at .*:\d+:\d+\)?$/.test(line) && !line.includes("node:"));
-  return frame?.trim().replace("file://", "") ?? "";
 }
 
 function joinLines(text: string): string {

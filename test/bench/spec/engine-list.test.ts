@@ -151,10 +151,10 @@ describe("a module that fails to load", () => {
     const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 70 });
     expect(stderr).toContain(`cannot load engine ${file("syntax.ts")}: Expression expected;`);
-    expect(stderr).toMatch(/ \(at \S+\/syntax\.ts:2\)\n$/);
+    expect(stderr).toMatch(/ \(at \S+\/syntax\.ts:2:\d+\)\n$/);
   });
 
-  test.each([["throws.mjs", "broken", "at f (", "/throws.mjs:3:9"]])(
+  test.each([["throws.mjs", "broken", " (at /", "/throws.mjs:3:9)"]])(
     "%s is reported with the error, file and line, and exit code 70",
     async (name, ...expected) => {
       const { exit, out, err } = await cli(
