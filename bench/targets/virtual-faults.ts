@@ -6,7 +6,7 @@ import type { SimulatedConnections } from "../../cluster/simulation/world/connec
 import { beginFault, revertFault } from "../../cluster/simulation/world/fault-injector.ts";
 import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
 import type { World } from "../../cluster/simulation/world/world.ts";
-import type { Timer } from "../measure/time/timer.ts";
+import { sleep, type Timer } from "../measure/time/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import type { RecoveryRecorder } from "./recovery-recorder.ts";
 import { createUnsupportedFaultError } from "./run-target.ts";
@@ -40,11 +40,11 @@ export class VirtualFaults extends ScheduledFaults {
     await Promise.all([this.end(), this.#cluster.recorder.end()]);
     if (this.failures.length > 0) throw this.failures[0];
     for (const fault of this.#active) this.#revert(fault);
-    if (this.#hasInjected) await this.#sleep(RECOVERY_MS);
+    if (this.#hasInjected) await sleep(this.#cluster.timer, RECOVERY_MS * 1e6);
   }
 
   protected async inject(planned: RunFault): Promise<void> {
-    const { world, ring, connections, recorder } = this.#cluster;
+    const { world, ring, connections, recorder, timer } = this.#cluster;
     const { kind, of, forMs } = planned;
     const named = ring.nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));
     const nodes = named.map(({ id }) => id);
@@ -57,7 +57,7 @@ export class VirtualFaults extends ScheduledFaults {
     }
     for (const node of nodes) {
       const machine = world.machines.get(node)!;
-      while (machine.isStopping && world.errors.length === 0) await this.#sleep(1);
+      while (machine.isStopping && world.errors.length === 0) await sleep(timer, 1e6);
       if (!machine.isRunning) connections.breakAll(node);
     }
     const restartsAtOnce = kind === "restart" || kind === "disk-loss";
@@ -75,10 +75,6 @@ export class VirtualFaults extends ScheduledFaults {
   #revert(fault: SimulatedFault): void {
     this.#active.delete(fault);
     revertFault(this.#cluster.world, fault);
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#cluster.timer.after(ms * 1e6, resolve));
   }
 }
 

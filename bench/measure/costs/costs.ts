@@ -81,6 +81,17 @@ const ownProcessCounters: ProcessCounters = {
 /** The unit of /proc/PID/stat, USER_HZ, is 1/100 s on all platforms that Node supports. */
 const TICK_US = 1e4;
 
+/** Parses the microseconds of a process, and of its ended children. Missing fields count as 0. */
+export function parseCpuTimes(stat: string): Record<"own" | "ended", NodeJS.CpuUsage> {
+  // They are fields 14 to 17 of proc_pid_stat(5). Field 2, the name, may contain spaces and
+  // parentheses, and ends with the last one.
+  const fields = stat.split(")").at(-1)!.split(" ").slice(12, 16);
+  const [user = 0, system = 0, endedUser = 0, endedSystem = 0] = fields.map(
+    (n) => TICK_US * Number(n),
+  );
+  return { own: { user, system }, ended: { user: endedUser, system: endedSystem } };
+}
+
 const heapShare = new HeapShare();
 
 /** The counters of this process and all its descendants, which make up an engine. */
@@ -92,13 +103,10 @@ export const processTreeCounters: ProcessCounters = {
   cpuUsage() {
     let { user, system } = process.cpuUsage();
     for (const pid of [process.pid, ...listDescendants()]) {
-      // Fields 14 to 17 of proc_pid_stat(5) are the times of the process and of its ended children.
-      // Field 2 ends with the last parenthesis.
-      const fields = readProcFile(`${pid}/stat`).split(")").at(-1)!.split(" ").slice(12, 16);
-      const [ownUser = 0, ownSystem = 0, endedUser = 0, endedSystem = 0] = fields.map(Number);
+      const { own, ended } = parseCpuTimes(readProcFile(`${pid}/stat`));
       const isHelper = pid !== process.pid;
-      user += TICK_US * (endedUser + (isHelper ? ownUser : 0));
-      system += TICK_US * (endedSystem + (isHelper ? ownSystem : 0));
+      user += ended.user + (isHelper ? own.user : 0);
+      system += ended.system + (isHelper ? own.system : 0);
     }
     return { user, system };
   },

@@ -8,25 +8,10 @@ import {
   CostMeter,
   type Costs,
   type ProcessCounters,
+  parseCpuTimes,
   parseMemory,
   type ResidentMemory,
 } from "./costs.ts";
-
-/** Microseconds per clock tick in /proc/PID/stat, which always uses hundredths of a second. */
-const TICK_US = 10_000;
-/**
- * Indexes of the user and system time among the fields after the process name. The name itself may
- * contain spaces and parentheses.
- */
-const USER_TICKS_INDEX = 11;
-const SYSTEM_TICKS_INDEX = 12;
-/** The next two fields are the user and system time of reaped children (proc_pid_stat(5)). */
-const CHILDREN_SYSTEM_TICKS_INDEX = 14;
-
-function splitStat(bytes: Uint8Array): string[] {
-  const text = new TextDecoder().decode(bytes);
-  return text.slice(text.lastIndexOf(")") + 2).split(" ");
-}
 
 export interface ProcessUsage extends ResidentMemory {
   /** CPU time since the process started. */
@@ -41,14 +26,14 @@ export function readProcessTree(
   pid: number,
   files: ProcessCounters["files"] = nodeFileSystem,
 ): ProcessUsage | undefined {
-  const read = (name: string) => tryRead(() => files.readFileSync(`/proc/${pid}/${name}`));
-  const decode = (name: string) => new TextDecoder().decode(read(name));
-  const stat = read("stat");
+  const decode = (name: string) => {
+    return new TextDecoder().decode(tryRead(() => files.readFileSync(`/proc/${pid}/${name}`)));
+  };
+  const stat = decode("stat");
   const memory = parseMemory(decode("status"));
-  if (stat === undefined || memory === undefined) return undefined;
-  const ticks = splitStat(stat).slice(USER_TICKS_INDEX, CHILDREN_SYSTEM_TICKS_INDEX + 1);
-  const usage = { ...memory, cpuNs: 0 };
-  for (const count of ticks) usage.cpuNs += 1000 * TICK_US * Number(count);
+  if (stat === "" || memory === undefined) return undefined;
+  const { own, ended } = parseCpuTimes(stat);
+  const usage = { ...memory, cpuNs: 1000 * (own.user + own.system + ended.user + ended.system) };
   for (const child of decode(`task/${pid}/children`).match(/\d+/g) ?? []) {
     const childUsage = readProcessTree(Number(child), files);
     usage.cpuNs += childUsage?.cpuNs ?? 0;
@@ -69,12 +54,7 @@ export function createProcessCounters(
     system.readFileSync(path.replace("/proc/self/", `/proc/${pid}/`));
   return {
     files: { readFileSync },
-    cpuUsage: () => {
-      const fields = splitStat(readFileSync("/proc/self/stat"));
-      const user = fields[USER_TICKS_INDEX];
-      const system = fields[SYSTEM_TICKS_INDEX];
-      return { user: TICK_US * Number(user), system: TICK_US * Number(system) };
-    },
+    cpuUsage: () => parseCpuTimes(new TextDecoder().decode(readFileSync("/proc/self/stat"))).own,
   };
 }
 

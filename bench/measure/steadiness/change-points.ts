@@ -299,10 +299,6 @@ export function estimateChangeRange(values: readonly number[], index: number): [
 }
 
 function computeResidual(values: readonly number[], position: number): number {
-  return sumSquares(values.slice(0, position)) + sumSquares(values.slice(position));
-}
-
-function sumSquares(values: readonly number[]): number {
-  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
-  return values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
+  const left = computeMeanAndSquares(values, 0, position);
+  return left.squares + computeMeanAndSquares(values, position, values.length).squares;
 }
