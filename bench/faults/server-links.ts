@@ -2,7 +2,6 @@
 // that it can be cut without root privileges.
 
 import type { Clock } from "../../engines/storage/machine.ts";
-import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/time/timer.ts";
 import { HOST } from "./free-ports.ts";
 import { ServerPartitions } from "./server-partitions.ts";
@@ -38,7 +37,7 @@ export class ServerLinks extends ServerPartitions {
     let link = this.#links.get(key);
     if (link === undefined) {
       const target = { host: HOST, port: this.#ports.get(to)! };
-      const proxy = TcpProxy.open({ ...this.#deps, target, random: new Random(1) });
+      const proxy = TcpProxy.open({ ...this.#deps, target });
       link = { ends: [from, to], proxy };
       this.#links.set(key, link);
     }

@@ -1,6 +1,6 @@
-// A TCP proxy that injects faults: it forwards connections with a delay, a limited rate, or not at
-// all. Other nodes connect through it if the proxied node advertises the proxy's address (the node
-// setting `advertise`).
+// A TCP proxy that injects faults: it forwards connections with a delay, or not at all. Other nodes
+// connect through it if the proxied node advertises the proxy's address (the node setting
+// `advertise`).
 //
 // Invariants:
 // I1. Bytes of one connection and direction arrive in order, whatever the delays. They are lost
@@ -8,7 +8,6 @@
 // I2. Buffers are bounded: a sender that is more than BUFFER_BYTES ahead is not read from.
 
 import net from "node:net";
-import type { RandomStream } from "../../cluster/runtime.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "../measure/time/timer.ts";
 
@@ -20,21 +19,16 @@ const HALF_OPEN = { allowHalfOpen: true };
 interface WireFaults {
   /** Delay of every byte in milliseconds. */
   readonly delayMs: number;
-  /** Largest additional delay in milliseconds, drawn for each chunk. */
-  readonly jitterMs: number;
-  /** Bandwidth; 0 means unlimited. */
-  readonly bytesPerSecond: number;
   /** Drops all data and new connections without an error, like a pulled cable. */
   readonly isCut: boolean;
 }
 
-const NO_FAULTS: WireFaults = { delayMs: 0, jitterMs: 0, bytesPerSecond: 0, isCut: false };
+const NO_FAULTS: WireFaults = { delayMs: 0, isCut: false };
 
 export interface TcpProxyOptions {
   readonly target: { readonly host: string; readonly port: number };
   readonly clock: Clock;
   readonly timer: Timer;
-  readonly random: RandomStream;
 }
 
 export class TcpProxy {
@@ -70,17 +64,13 @@ export class TcpProxy {
   }
 
   /** Ends all connections with a reset. */
-  reset(): void {
+  async close(): Promise<void> {
     for (const socket of this.#sockets) {
       // A socket that is shutting down cannot be reset: it would never close, and would keep this
       // process alive.
       if (socket.writableEnded) socket.destroy();
       else socket.resetAndDestroy();
     }
-  }
-
-  async close(): Promise<void> {
-    this.reset();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
@@ -112,8 +102,6 @@ class Wire {
   readonly #faults: () => WireFaults;
   readonly #queue: { readonly bytes: Buffer; readonly dueNs: number }[] = [];
   #waitingBytes = 0;
-  /** Departure time of the last forwarded byte. */
-  #lastNs = 0;
   #hasEnded = false;
   #cancelTimer: (() => void) | undefined;
 
@@ -139,13 +127,8 @@ class Wire {
   }
 
   #enqueue(bytes: Buffer): void {
-    const { clock, random } = this.#options;
-    const { delayMs, jitterMs, bytesPerSecond } = this.#faults();
-    const wireNs = bytesPerSecond === 0 ? 0 : (bytes.length / bytesPerSecond) * 1e9;
-    const delayNs = (delayMs + jitterMs * random.nextDouble()) * 1e6;
-    // I1: a chunk never overtakes the previous one.
-    const dueNs = Math.max(clock.now() + delayNs, this.#lastNs) + wireNs;
-    this.#lastNs = dueNs;
+    // I1: the queue is forwarded in order, so a chunk never overtakes the previous one.
+    const dueNs = this.#options.clock.now() + this.#faults().delayMs * 1e6;
     this.#queue.push({ bytes, dueNs });
     this.#waitingBytes += bytes.length;
     if (this.#waitingBytes > BUFFER_BYTES) this.#from.pause();

@@ -3,7 +3,6 @@ import { afterEach, describe, expect, test } from "vitest";
 import { TcpProxy } from "../../../bench/faults/tcp-proxy.ts";
 import { systemTimer, type Timer } from "../../../bench/measure/time/timer.ts";
 import { type Clock, systemClock } from "../../../engines/storage/machine.ts";
-import { Random } from "../../../workloads/random.ts";
 
 const cleanups: (() => unknown)[] = [];
 
@@ -13,7 +12,7 @@ async function connectThroughProxy(clock: Clock = systemClock, timer: Timer = sy
   await new Promise<void>((resolve) => echo.listen(0, "127.0.0.1", resolve));
   const { port } = echo.address() as net.AddressInfo;
   const target = { host: "127.0.0.1", port };
-  const proxy = await TcpProxy.open({ target, clock, timer, random: new Random(1) });
+  const proxy = await TcpProxy.open({ target, clock, timer });
   const socket = net.connect(proxy.port, "127.0.0.1");
   await new Promise<void>((resolve) => socket.once("connect", resolve));
   cleanups.push(
@@ -44,10 +43,13 @@ afterEach(async () => {
 describe("TcpProxy", () => {
   test("keeps all bytes in order, whatever the delays", async () => {
     const { proxy, socket } = await connectThroughProxy();
-    proxy.set({ delayMs: 1, jitterMs: 5 });
     const sent = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 31) & 255));
     const received = receive(socket, sent.length);
-    for (let at = 0; at < sent.length; at += 10_000) socket.write(sent.subarray(at, at + 10_000));
+    for (let at = 0; at < sent.length; at += 10_000) {
+      proxy.set({ delayMs: at % 20_000 === 0 ? 10 : 0 });
+      socket.write(sent.subarray(at, at + 10_000));
+      await new Promise<void>((resolve) => void systemTimer.after(1e6, resolve));
+    }
     expect((await received).equals(sent)).toBe(true);
   });
 
@@ -95,13 +97,13 @@ describe("TcpProxy", () => {
     expect(await received).toBe("hello");
   });
 
-  test("resets its connections on request", async () => {
+  test("resets its connections when it is closed", async () => {
     const { proxy, socket } = await connectThroughProxy();
     const error = new Promise<NodeJS.ErrnoException>((resolve) => socket.once("error", resolve));
     const received = receive(socket, 1);
     socket.write("x");
     await received;
-    proxy.reset();
+    await proxy.close();
     expect((await error).code).toBe("ECONNRESET");
   });
 });

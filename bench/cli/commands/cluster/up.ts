@@ -17,7 +17,6 @@ import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
 import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/commands/cluster.ts";
-import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import { probeEngine } from "../../../measure/store.ts";
 import { parseUnlabelledVariant } from "../../../spec/engine-list.ts";
@@ -325,7 +324,7 @@ async function serve(
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });
-  const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
+  const delayProxies = await openDelayProxies(dir, context);
   let page: LoopbackServer | undefined;
   try {
     const { started, readers } = await startNodes(context, dir, ids);
