@@ -225,11 +225,11 @@ export class TemporaryCluster {
    * Partitions these nodes from the rest until `heal` is called. Clients can still reach all nodes.
    */
   async partition(ids: readonly string[]): Promise<void> {
-    await this.#links!.cut(ids);
+    await this.#links!.cut(...ids);
   }
 
   async heal(ids: readonly string[]): Promise<void> {
-    await this.#links!.heal(ids);
+    await this.#links!.heal(...ids);
   }
 
   /** Removes the data of a stopped node. */

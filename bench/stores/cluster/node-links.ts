@@ -9,16 +9,17 @@ import { PeerProxy } from "../../faults/peer-proxy.ts";
 import { type ServerLinkDeps, ServerLinks } from "../../faults/server-links.ts";
 import { parsePort, readNodeList } from "./process-cluster.ts";
 
-export class NodeLinks {
+export class NodeLinks extends ServerLinks {
   readonly #dir: string;
-  readonly #ports = new Map<string, number>();
-  readonly #links: ServerLinks;
+  readonly #ports: Map<string, number>;
   readonly #proxies = new Map<string, PeerProxy>();
 
   /** @param dir the folder of the cluster */
   constructor(dir: string, deps: ServerLinkDeps) {
+    const ports = new Map<string, number>();
+    super(ports, deps);
     this.#dir = dir;
-    this.#links = new ServerLinks(this.#ports, deps);
+    this.#ports = ports;
   }
 
   /** Returns the environment variables that make a node connect through its proxy. */
@@ -29,7 +30,7 @@ export class NodeLinks {
     if (proxy === undefined) {
       proxy = await PeerProxy.open((port) => {
         const peer = [...this.#ports].find(([, peerPort]) => peerPort === port);
-        return peer && this.#links.getLinkPort(id, peer[0]);
+        return peer && this.getLinkPort(id, peer[0]);
       });
       this.#proxies.set(id, proxy);
     }
@@ -37,21 +38,8 @@ export class NodeLinks {
     return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...noBypass };
   }
 
-  /** Blocks all traffic between these nodes and the rest, without closing any connection. */
-  cut(ids: readonly string[]): Promise<void> {
-    return this.#links.cut(...ids);
-  }
-
-  heal(ids: readonly string[]): Promise<void> {
-    return this.#links.heal(...ids);
-  }
-
-  healAll(): Promise<void> {
-    return this.#links.healAll();
-  }
-
-  async close(): Promise<void> {
+  override async close(): Promise<void> {
     await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close()));
-    await this.#links.close();
+    await super.close();
   }
 }
