@@ -27,16 +27,22 @@ const ATTEMPTS_BEFORE_NOTICE = 40;
  */
 export async function lockPorts(timer: Timer, onWait?: () => void): Promise<FolderLock> {
   for (let attempts = 1; ; attempts++) {
-    try {
-      nodeFileSystem.makeDirSync(PORTS_DIR);
-      return nodeFileSystem.lockSync(PORTS_DIR);
-    } catch (error) {
-      const isHeld = error instanceof EngineError && error.code === "ENGINE_LOCKED";
-      // File systems without locks must not prevent starting a cluster.
-      if (!isHeld) return { release: () => {} };
-    }
+    const lock = tryLockPorts(PORTS_DIR);
+    if (lock !== undefined) return lock;
     if (attempts === ATTEMPTS_BEFORE_NOTICE) onWait?.();
     await sleep(timer, POLL_INTERVAL_NS);
+  }
+}
+
+/** Returns undefined if another holder has the lock of this directory. */
+export function tryLockPorts(dir: string): FolderLock | undefined {
+  try {
+    nodeFileSystem.makeDirSync(dir);
+    return nodeFileSystem.lockSync(dir);
+  } catch (error) {
+    const isHeld = error instanceof EngineError && error.code === "ENGINE_LOCKED";
+    // File systems without locks must not prevent starting nodes or servers.
+    return isHeld ? undefined : { release: () => {} };
   }
 }
 

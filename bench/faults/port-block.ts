@@ -3,10 +3,8 @@
 // the process exits.
 
 import path from "node:path";
-import { EngineError } from "../../engines/errors.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
-import { nodeFileSystem } from "../../engines/storage/machine.ts";
-import { findFreePorts, findPortsInUse, PORTS_DIR } from "./free-ports.ts";
+import { findFreePorts, findPortsInUse, PORTS_DIR, tryLockPorts } from "./free-ports.ts";
 
 /** `cluster up` uses the ports below this one. */
 const FIRST_PORT = 7401;
@@ -55,17 +53,13 @@ function lockBlocks(first: number, blockCount: number): FolderLock | undefined {
   const release = (): void => {
     for (const lock of locks.splice(0)) lock.release();
   };
-  try {
-    for (let block = 0; block < blockCount; block++) {
-      const dir = path.join(PORTS_DIR, `${first + block * BLOCK_PORTS}`);
-      nodeFileSystem.makeDirSync(dir);
-      locks.push(nodeFileSystem.lockSync(dir));
+  for (let block = 0; block < blockCount; block++) {
+    const lock = tryLockPorts(path.join(PORTS_DIR, `${first + block * BLOCK_PORTS}`));
+    if (lock === undefined) {
+      release();
+      return undefined;
     }
-  } catch (error) {
-    // A file system that does not support locks must not prevent the servers from starting.
-    if (!(error instanceof EngineError && error.code === "ENGINE_LOCKED")) return { release };
-    release();
-    return undefined;
+    locks.push(lock);
   }
   return { release };
 }
