@@ -30,11 +30,11 @@ export function detectCompression(start: Buffer): Compression | undefined {
 /**
  * Yields the content of all members or frames. Each chunk is valid until the next one.
  *
- * @param readInput returns at most 1 MiB, and nothing at the end
+ * @param input has chunks of at most 1 MiB
  */
 export function* decompress(
   compression: Compression,
-  readInput: () => Uint8Array,
+  input: Iterator<Uint8Array, undefined>,
 ): Generator<Buffer, ArchiveEnd> {
   const channel = new DecompressChannel();
   const output = Buffer.alloc(CHANNEL_DATA_BYTES);
@@ -50,7 +50,7 @@ export function* decompress(
       channel.waitForChange(ChannelState.reply, THREAD_TIMEOUT_MS / 2);
       const state = channel.waitForChange(ChannelState.reply, THREAD_TIMEOUT_MS / 2);
       if (state === ChannelState.needsInput) {
-        channel.send(ChannelState.reply, readInput());
+        channel.send(ChannelState.reply, input.next().value);
       } else if (state === ChannelState.output) {
         const { data } = channel;
         output.set(data);

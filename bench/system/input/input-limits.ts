@@ -4,11 +4,10 @@
 import { constants } from "node:buffer";
 import fs from "node:fs";
 import v8 from "node:v8";
-import { withDescriptor } from "../files.ts";
+import { readFileChunks } from "../files.ts";
 
 /** More could not become a string. */
 export const INPUT_BYTES_MAX = constants.MAX_STRING_LENGTH;
-const CHUNK_BYTES = 2 ** 16;
 
 /** A file is too large or is not text. The message is phrased to follow the file name. */
 export class InputError extends Error {}
@@ -24,17 +23,14 @@ export function readLimitedFile(file: string): Buffer {
   if (stats.size > INPUT_BYTES_MAX) throw createSizeError();
   if (stats.isFile()) return fs.readFileSync(file);
   // A pipe or a device has no size, and may never end.
-  return withDescriptor(file, (descriptor) => {
-    const chunk = Buffer.alloc(CHUNK_BYTES);
-    const chunks: Buffer[] = [];
-    for (let totalBytes = 0; totalBytes <= INPUT_BYTES_MAX;) {
-      const length = fs.readSync(descriptor, chunk);
-      if (length === 0) return Buffer.concat(chunks);
-      chunks.push(Buffer.from(chunk.subarray(0, length)));
-      totalBytes += length;
-    }
-    throw createSizeError();
-  });
+  const chunks: Buffer[] = [];
+  let totalBytes = 0;
+  for (const chunk of readFileChunks(file)) {
+    totalBytes += chunk.length;
+    if (totalBytes > INPUT_BYTES_MAX) throw createSizeError();
+    chunks.push(Buffer.from(chunk));
+  }
+  return Buffer.concat(chunks);
 }
 
 /** The heap that parsers need for a line, a value, and an object or list, by their delimiters. */

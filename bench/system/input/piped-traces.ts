@@ -6,6 +6,7 @@ import os from "node:os";
 import { ioError } from "../../../engines/errors.ts";
 import { DESCRIPTOR_PATH } from "../../../reports/text/names/trace-name.ts";
 import { DataDir } from "../data-dir.ts";
+import { readFileChunks } from "../files.ts";
 import { createReadError } from "./input-file.ts";
 
 /** Passes the copies, by the names of their pipes, to trials and to a restarted command. */
@@ -48,18 +49,11 @@ export function holdPipedTraces(): Disposable {
 }
 
 function copyPipe(file: string, copy: string): void {
-  const chunk = Buffer.alloc(2 ** 20);
-  let descriptor: number | undefined;
   try {
-    descriptor = fs.openSync(file, "r");
-    for (let length = -1; length !== 0;) {
-      length = fs.readSync(descriptor, chunk);
-      fs.appendFileSync(copy, chunk.subarray(0, length));
-    }
+    fs.writeFileSync(copy, "");
+    for (const chunk of readFileChunks(file)) fs.appendFileSync(copy, chunk);
   } catch (error) {
-    if (descriptor === undefined) throw createReadError(file, error);
+    if ((error as NodeJS.ErrnoException).path === file) throw createReadError(file, error);
     throw ioError(error, `cannot copy ${file} to ${copy}; save the trace as a file, or set TMPDIR`);
-  } finally {
-    if (descriptor !== undefined) fs.closeSync(descriptor);
   }
 }

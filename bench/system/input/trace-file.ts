@@ -3,19 +3,10 @@
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { describeKnownFormat } from "../../../reports/known-formats.ts";
 import { WorkloadError } from "../../../workloads/errors.ts";
-import { LineSplitter } from "../../../workloads/lines.ts";
-import {
-  type OperationTrace,
-  TRACE_OPERATIONS_MAX,
-} from "../../../workloads/traces/operation-trace.ts";
+import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
 import { TraceParser } from "../../../workloads/traces/parse-trace.ts";
 import { UsageError } from "../usage.ts";
 import { TextStream } from "./text-stream.ts";
-
-/** From this many lines on, the length of the trace is estimated. */
-const SAMPLED_LINES = 500_000;
-/** A trace is refused on an estimate only if that exceeds the limit by this factor. */
-const ESTIMATE_MARGIN = 1.1;
 
 /** A file that is no trace is searched for the marks of other formats up to this length. */
 const HEAD_CHARACTERS = 64 * 1024;
@@ -61,17 +52,12 @@ export async function loadTrace(file: string, options: LoadOptions = {}): Promis
 function* readInSteps(file: string): Generator<number, OperationTrace | undefined> {
   const stream = new TextStream(file);
   const parser = new TraceParser();
-  let isCounted = false;
   let head = "";
   try {
     for (const chunk of stream.readChunks()) {
       if (head.length < HEAD_CHARACTERS) head += chunk.toString("utf8", 0, HEAD_CHARACTERS);
       parser.push(chunk);
       yield parser.trace.length;
-      if (isCounted || parser.lineCount < SAMPLED_LINES) continue;
-      const { length } = parser.trace;
-      isCounted = length / (stream.readShare ?? 1) > ESTIMATE_MARGIN * TRACE_OPERATIONS_MAX;
-      if (isCounted) yield* rejectLongTrace(file, length, parser.lineCount);
     }
     parser.trace.readerNotes.push(...ARCHIVE_NOTES[stream.archiveEnd]);
     return parser.end(stream.isCutOff);
@@ -82,29 +68,5 @@ function* readInSteps(file: string): Generator<number, OperationTrace | undefine
     const known = isTrace ? undefined : describeKnownFormat(head.replace(/\r\n?/g, "\n"), "trace");
     const problem = known && `it is not a trace that ringbench reads but ${known}`;
     throw new UsageError(`${file}: ${problem ?? error.message}`);
-  }
-}
-
-/**
- * Refuses a trace far above the limit without parsing it up to there. The size of the file is not
- * proof enough, since later lines may be longer or compress less well, so its lines are counted.
- */
-function* rejectLongTrace(file: string, operations: number, lines: number): Generator<number> {
-  // A few rows with a large op_count must not make the rest of the file look long.
-  const linesMax = (ESTIMATE_MARGIN * TRACE_OPERATIONS_MAX) / Math.min(1, operations / lines);
-  let count = 0;
-  const splitter = new LineSplitter(({ start, end }) => {
-    if (end > start) count++;
-  });
-  for (const chunk of new TextStream(file).readChunks()) {
-    splitter.push(chunk);
-    yield operations;
-    if (count <= linesMax) continue;
-    const keptLines = Math.floor((TRACE_OPERATIONS_MAX / ESTIMATE_MARGIN / operations) * lines);
-    const rounded = Number(keptLines.toPrecision(2));
-    const problem = `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} operations`;
-    const evidence = `it has more than ${Math.floor(linesMax)} lines`;
-    const fix = `keep its start, for example with head -n ${rounded} (after zcat or zstdcat)`;
-    throw new WorkloadError("WORKLOAD_VALUE", `trace: ${problem}: ${evidence}; ${fix}`);
   }
 }
