@@ -68,10 +68,9 @@ export const measureTakenCores = createLoadMeter({
 
 /** Returns the bytes available to this user on the file system that contains `dir`. */
 export function readFreeBytes(dir: string): number {
-  const { bavail, bsize, frsize } = fs.statfsSync(dir);
-  // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node do not
-  // report.
-  return bavail * (frsize || bsize);
+  const { bavail, frsize } = fs.statfsSync(dir);
+  // Blocks are counted in units of `frsize` (statvfs(3)).
+  return bavail * frsize;
 }
 
 /** Returns the type of the file system that contains a path, or its nearest existing parent. */

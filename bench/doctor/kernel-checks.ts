@@ -10,6 +10,7 @@ import {
 } from "../../reports/format.ts";
 import { sum } from "../../reports/sum.ts";
 import { tryRead } from "../system/files.ts";
+import { listGroupDirs } from "../system/process/job-memory.ts";
 import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;
@@ -129,14 +130,12 @@ function checkQuota({ quota: before }: Sample, { quota: after }: Sample): Doctor
   const limit = `${formatDigits(after.cores)} cores`;
   if (times === 0) return createGoodCheck(name, `${limit}, never throttled`);
   const found = `throttled ${formatCount(times)} times`;
-  const hostAdvice =
-    "remove the container's CPU limit on its host: use --cpuset-cpus instead of --cpus";
+  const advice =
+    "remove the CPU limit of the control group; for a container, do that on its host: use " +
+    "--cpuset-cpus instead of --cpus";
   // In a container, the limit may belong to a control group that is visible only on the host.
-  if (after.file === "") return createPoorCheck(name, found, hostAdvice);
-  const advice = after.isContainerLimit
-    ? hostAdvice
-    : `echo ${after.unlimitedValue} | sudo tee ${after.file}`;
-  return createPoorCheck(name, `${found}: the limit is ${limit}`, advice);
+  const isVisible = Number.isFinite(after.cores);
+  return createPoorCheck(name, isVisible ? `${found}: the limit is ${limit}` : found, advice);
 }
 
 function checkSwap({ swap: before }: Sample, { swap: after }: Sample): DoctorCheck {
@@ -234,14 +233,6 @@ interface ProcessTicks {
 interface CpuQuota {
   /** The tightest limit, in cores; Infinity if there is no limit. */
   readonly cores: number;
-  /** The file that sets this limit. Writing `unlimitedValue` to it removes the limit. */
-  readonly file: string;
-  readonly unlimitedValue: string;
-  /**
-   * Whether the limit is on the topmost visible group. That implies a container, because the root
-   * group of a machine cannot have a limit.
-   */
-  readonly isContainerLimit: boolean;
   readonly timesThrottled: number;
 }
 
@@ -324,46 +315,30 @@ function readProcessTicks(files: SystemFiles): Map<string, ProcessTicks> {
 function readCpuQuota(files: SystemFiles): CpuQuota | undefined {
   const groups = readText(files, "/proc/self/cgroup");
   if (groups === undefined) return undefined;
-  let quota: CpuQuota = {
-    cores: Number.POSITIVE_INFINITY,
-    file: "",
-    unlimitedValue: "",
-    isContainerLimit: false,
-    timesThrottled: 0,
-  };
-  for (const line of groups.split("\n")) {
-    const [, controllers = "", group = "/"] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
-    const isCgroupV1 = controllers !== "";
-    if (isCgroupV1 && !controllers.split(",").includes("cpu")) continue;
-    const root = isCgroupV1 ? "/sys/fs/cgroup/cpu" : "/sys/fs/cgroup";
-    const names = group.split("/").filter((name) => name !== "");
-    for (let depth = names.length; depth >= 0; depth--) {
-      const dir = [root, ...names.slice(0, depth)].join("/");
-      const limit = isCgroupV1 ? readCgroupV1Limit(files, dir) : readCgroupV2Limit(files, dir);
-      const throttled = parseField(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
-      const timesThrottled = quota.timesThrottled + throttled;
-      const tighter = limit.cores < quota.cores ? { ...limit, isContainerLimit: depth === 0 } : {};
-      quota = { ...quota, ...tighter, timesThrottled };
-    }
-  }
-  return quota;
+  const v2Dirs = listGroupDirs("", groups);
+  const v1Dirs = listGroupDirs("cpu", groups);
+  const cores = Math.min(
+    ...v2Dirs.map((dir) => readCgroupV2Limit(files, dir)),
+    ...v1Dirs.map((dir) => readCgroupV1Limit(files, dir)),
+  );
+  const timesThrottled = sum([...v2Dirs, ...v1Dirs], (dir) => {
+    return parseField(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
+  });
+  return { cores, timesThrottled };
 }
 
 /**
  * Reads a cgroup v2 limit, such as `max 100000` or `150000 100000`: the CPU time allowed per
  * period, then the period, in microseconds.
  */
-function readCgroupV2Limit(files: SystemFiles, dir: string) {
-  const file = `${dir}/cpu.max`;
-  const [quota, period] = (readText(files, file) ?? "max").split(" ").map(Number);
-  return { cores: toCores(quota, period), file, unlimitedValue: "max" };
+function readCgroupV2Limit(files: SystemFiles, dir: string): number {
+  const [quota, period] = (readText(files, `${dir}/cpu.max`) ?? "max").split(" ").map(Number);
+  return toCores(quota, period);
 }
 
-function readCgroupV1Limit(files: SystemFiles, dir: string) {
-  const file = `${dir}/cpu.cfs_quota_us`;
-  const quota = Number(readText(files, file) ?? -1);
-  const period = Number(readText(files, `${dir}/cpu.cfs_period_us`));
-  return { cores: toCores(quota, period), file, unlimitedValue: "-1" };
+function readCgroupV1Limit(files: SystemFiles, dir: string): number {
+  const quota = Number(readText(files, `${dir}/cpu.cfs_quota_us`));
+  return toCores(quota, Number(readText(files, `${dir}/cpu.cfs_period_us`)));
 }
 
 function toCores(quota = Number.NaN, period = Number.NaN): number {

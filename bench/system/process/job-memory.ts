@@ -36,9 +36,10 @@ export function readJobMemory(): JobMemory {
  * container may have its own group mounted as the root, and then only that folder exists.
  *
  * @param controller a v1 controller, or "" for v2
+ * @param groups the text of /proc/self/cgroup, if the caller has read it
  */
-function listGroupDirs(controller: string): string[] {
-  const names = readOwnGroup(controller)?.split("/").filter(Boolean);
+export function listGroupDirs(controller: string, groups?: string): string[] {
+  const names = readOwnGroup(controller, groups)?.split("/").filter(Boolean);
   if (names === undefined) return [];
   // The group that `--memory` created limits one store, not the job.
   if (GROUP_NAME.test(names.at(-1) ?? "")) names.pop();

@@ -103,7 +103,7 @@ test("detects throttling by the CPU quota of a parent cgroup", () => {
     name: "CPU quota",
     state: "poor",
     found: "throttled 3 times: the limit is 1.50 cores",
-    cure: "echo max | sudo tee /sys/fs/cgroup/app.slice/cpu.max",
+    cure: expect.stringMatching(/^remove the CPU limit of the control group/),
   });
 });
 
@@ -134,7 +134,7 @@ test("reads the CPU quota from the files of cgroup v1", () => {
   const after = { ...before, "/sys/fs/cgroup/cpu/box/cpu.stat": "nr_periods 9\nnr_throttled 1\n" };
   expect(runCheck("CPU quota", after, before)).toMatchObject({
     state: "poor",
-    cure: "echo -1 | sudo tee /sys/fs/cgroup/cpu/box/cpu.cfs_quota_us",
+    found: expect.stringMatching(/^throttled 1 times: the limit is 0\.50* cores$/),
   });
 });
 
