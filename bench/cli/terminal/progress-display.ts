@@ -37,12 +37,6 @@ const LABEL_LENGTH_MIN = 24;
 const PLAIN_INTERVAL_NS = 10e9;
 /** With concurrent phases, the bar stays on one phase for at least this long. */
 const SWITCH_AFTER_NS = 1e9;
-/**
- * Plain output prints a revised estimate only if it has changed by at least this fraction of the
- * remaining time, and by at least CORRECTION_MS_MIN.
- */
-const CORRECTION_FRACTION = 0.3;
-const CORRECTION_MS_MIN = 10_000;
 const CLEAR_LINE = "\r\x1b[K";
 const CLEAR_DOWN = "\r\x1b[J";
 
@@ -90,9 +84,6 @@ export class ProgressDisplay {
   #runs: number | undefined;
   #endedRuns = 0;
   #remainingMs: number | undefined;
-  /** The estimated end time on the clock, and the end time that was last shown to the user. */
-  #endMs: number | undefined;
-  #announcedEndMs: number | undefined;
   /** Lines on the terminal that will be overwritten; the cursor is at their end or below them. */
   #drawn: readonly string[] = [];
   /** A table below those lines, and the height of both as they were last drawn. */
@@ -117,7 +108,7 @@ export class ProgressDisplay {
     else if (event.type === "plan") this.#runs = event.runCount;
     else if (this.#options.isQuiet) return;
     else if (event.type === "interim-table") this.#showInterimTable(event.lines);
-    else if (event.type === "estimate") this.#updateEstimate(event.remainingMs);
+    else if (event.type === "estimate") this.#remainingMs = event.remainingMs;
     else if (event.type === "phase-start") this.#start(event.phase, event.label, event.isMeasured);
     else if (event.type === "phase-progress") this.#update(event.phase, event.progress);
     else if (event.type === "phase-end") this.#end(event.phase, event.row);
@@ -282,7 +273,6 @@ export class ProgressDisplay {
       const faults = current.faults ?? (hasChanged ? "fault ended" : undefined);
       const state = [formatDone(progress), formatSpeed(progress), faults];
       this.#printState(current, state, this.#formatRemaining());
-      this.#announcedEndMs = this.#endMs;
     }
   }
 
@@ -296,27 +286,6 @@ export class ProgressDisplay {
     if (row === undefined) return;
     if (this.#options.isBrief && !row.invalid && row.errors === 0) return;
     this.print(() => this.#terminal.stderr.write(`${label}: ${this.#summarize(row)}\n`));
-    if (!this.#hasBar) this.#printCorrection();
-  }
-
-  #updateEstimate(remainingMs: number): void {
-    this.#remainingMs = remainingMs;
-    this.#endMs = this.#terminal.clock.now() / 1e6 + remainingMs;
-    // The first estimate was already shown in the summary of the plan.
-    this.#announcedEndMs ??= this.#endMs;
-  }
-
-  /**
-   * Prints a revised estimate. Runs too short to get a progress line would otherwise never show
-   * one.
-   */
-  #printCorrection(): void {
-    const remainingMs = this.#remainingMs ?? 0;
-    const changeMs = Math.abs((this.#endMs ?? 0) - (this.#announcedEndMs ?? 0));
-    const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_FRACTION * remainingMs);
-    if (changeMs < toleranceMs || remainingMs < CORRECTION_MS_MIN) return;
-    this.#announcedEndMs = this.#endMs;
-    this.printLine(`about ${formatRoughly(remainingMs)} left`);
   }
 
   #summarize(row: Row): string {

@@ -96,8 +96,6 @@ interface Estimate {
 interface Trace {
   readonly estimates: readonly Estimate[];
   readonly totalMs: number;
-  /** The corrected estimates that the plain-text progress output printed as separate lines. */
-  readonly corrections: readonly string[];
 }
 
 async function traceEstimates(
@@ -135,7 +133,7 @@ async function traceEstimates(
   const totalMs = clock.nowMs;
   const estimates = emitted.map((each) => ({ ...each, trueMs: totalMs - each.atMs }));
   expectSteady(estimates);
-  return { estimates, totalMs, corrections: text.match(/^about .*/gm) ?? [] };
+  return { estimates, totalMs };
 }
 
 /** Apart from counting down, no estimate differs from the previous one by more than half. */
@@ -246,22 +244,11 @@ describe("the estimate is steady, never zero, and converges", () => {
   });
 });
 
-describe("plain-text progress output", () => {
-  test("does not repeat an estimate that was right", async () => {
-    expect((await traceRounds(10, 1.05)).corrections).toEqual([]);
-  });
-
-  test("corrects a wrong estimate once", async () => {
-    // These runs are too short to print progress lines, which would also contain the estimate.
-    const { corrections } = await traceRounds(10, { load: 4, measure: 1 });
-    expect(corrections).toEqual(["about 2.5 min left"]);
-  });
-
-  test("derives no estimate from trials that were not planned", async () => {
-    const found = await traceEstimates(repeat(10, REAL), (trial) => [
-      { planRound: () => [{ ...trial(5), runs: [] }] },
-      { planRound: () => [trial(1)], rule: stopAfter(10) },
-    ]);
-    expect(found.corrections).toEqual([]);
-  });
+test("trials that were not planned do not raise the estimate", async () => {
+  const { estimates } = await traceEstimates(repeat(10, REAL), (trial) => [
+    { planRound: () => [{ ...trial(5), runs: [] }] },
+    { planRound: () => [trial(1)], rule: stopAfter(10) },
+  ]);
+  const times = estimates.map(({ remainingMs }) => remainingMs);
+  expect(Math.max(...times)).toBeLessThanOrEqual(1.05 * times[0]!);
 });
