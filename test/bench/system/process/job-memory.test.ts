@@ -14,7 +14,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 function fakeJob(groups: string, limits: Record<string, string | number>): void {
   vi.spyOn(os, "totalmem").mockReturnValue(64 * GIB);
-  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 1000, bsize: GIB } as fs.StatsFs);
+  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 1000, frsize: GIB } as fs.StatsFs);
   const files = Object.entries(limits).map(([file, text]) => [
     `/sys/fs/cgroup/${file}`,
     `${text}\n`,

@@ -21,7 +21,7 @@ afterEach(() => void vi.restoreAllMocks());
  * machine with 10 GiB of free disk space.
  */
 function parseQuestion(...args: string[]) {
-  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
+  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, frsize: GIB } as fs.StatsFs);
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
   return parseChooseArgs(args, newDir())[0]!;
 }
