@@ -29,20 +29,21 @@ import {
   type StoreAfterFault,
 } from "./messages.ts";
 import { readImage, type StoreImage } from "./real-files.ts";
-import { type RecordedCrash, RecordedCycles, type Recorder } from "./recorded-cycles.ts";
+import { RecordedCycles, type Recorder } from "./recorded-cycles.ts";
 import { StoreFixture, type StoreFixtureOptions, usesFileSystemOption } from "./store-fixture.ts";
 import { findStraceProblem } from "./strace.ts";
 import {
   type FaultyCycleResult,
+  runMarkedCycles,
   runWriteCycles,
   TOTAL_CYCLE_WRITES,
   WRITES_PER_CYCLE,
-  WRITES_PER_FLUSH,
   writeUnderFaults,
 } from "./write-cycles.ts";
 import { computeExpectedStates, type State } from "./writes.ts";
 
-interface RecorderOption {
+interface CaseOptions extends StoreFixtureOptions {
+  readonly seed: number;
   readonly record: Recorder;
 }
 
@@ -79,32 +80,22 @@ export class FaultCases {
   readonly #seed: number;
   /** The expected state of the store after each write, across all write cycles. */
   readonly #states: readonly State[];
-  readonly #isSynced: boolean;
   readonly #prepared: PreparedStore;
   /** Total number of file-modifying operations in all write cycles. */
   readonly #operations: number;
 
-  private constructor(
-    fixture: StoreFixture,
-    options: StoreFixtureOptions & RecorderOption,
-    seed: number,
-    prepared: PreparedStore,
-  ) {
+  private constructor(fixture: StoreFixture, options: CaseOptions, prepared: PreparedStore) {
     this.#record = options.record;
     this.#fixture = fixture;
-    this.#seed = seed;
+    this.#seed = options.seed;
     this.#states = computeExpectedStates(TOTAL_CYCLE_WRITES, options.module.supports.atomicBatch);
-    this.#isSynced = options.durability === "group" || options.durability === "sync";
     this.#prepared = prepared;
     this.#operations = fixture.disk?.operations ?? 0;
   }
 
-  static async prepare(
-    options: StoreFixtureOptions & RecorderOption,
-    seed: number,
-  ): Promise<FaultCases> {
+  static async prepare(options: CaseOptions): Promise<FaultCases> {
     const fixture = new StoreFixture(options, await usesFileSystemOption(options));
-    return new FaultCases(fixture, options, seed, await prepareStore(fixture));
+    return new FaultCases(fixture, options, await prepareStore(fixture));
   }
 
   /**
@@ -203,37 +194,30 @@ export class FaultCases {
   async #runCrashCase(n: number, random: Random): Promise<FaultCaseResult | undefined> {
     const at = 1 + Math.floor(n / 2);
     if (at > this.#operations) return undefined;
-    this.#fixture.replaceFiles(new Map());
-    const disk = this.#fixture.disk!;
-    disk.crashAt(at, random.nextBelow(3) / 2);
-    const progress = await this.#writeAll(() => disk.hasCrashed);
+    const { issued, acknowledged } = await this.#writeUntilCrash(at, random);
     let description = `killed at file operation ${at}`;
     if (n % 2 === 1) {
       const again = 1 + random.nextBelow(RECOVERY_OPERATIONS_MAX);
       description += `, and again at operation ${again} of the recovery`;
       this.#fixture.kill();
-      disk.crashAt(again, random.nextBelow(3) / 2);
+      this.#fixture.disk!.crashAt(again, random.nextBelow(3) / 2);
       const opened = this.#fixture.open().then((engine) => engine.close());
       await opened.catch(() => {});
     }
     this.#fixture.kill();
-    return this.#checkLeftover(progress, progress.acknowledged, description);
+    return this.#checkLeftover(issued, acknowledged, description);
   }
 
   async #runPowerLossCase(random: Random): Promise<FaultCaseResult> {
-    this.#fixture.replaceFiles(new Map());
-    const disk = this.#fixture.disk!;
     const at = 1 + random.nextBelow(this.#operations);
-    disk.crashAt(at, random.nextBelow(3) / 2);
-    const progress = await this.#writeAll(() => disk.hasCrashed);
+    const { issued, sure: lastRequiredWrite } = await this.#writeUntilCrash(at, random);
     this.#fixture.losePower(random);
-    const lastRequiredWrite = this.#isSynced ? progress.acknowledged : progress.flushed;
-    const after = this.#isSynced ? "acknowledged" : "flushed";
+    const after = this.#fixture.isSynced ? "acknowledged" : "flushed";
     const description =
       `power lost at file operation ${at}, after write ` + `${lastRequiredWrite} was ${after}`;
     const { files } = this.#fixture.capture();
-    const result = await this.#checkLeftover(progress, lastRequiredWrite, description);
-    if (this.#isSynced || result.outcome === "recovered") return result;
+    const result = await this.#checkLeftover(issued, lastRequiredWrite, description);
+    if (this.#fixture.isSynced || result.outcome === "recovered") return result;
     // Only our own engines promise a prefix of the writes that were not flushed (R6).
     this.#fixture.replaceFiles(files);
     const { outcome } = await this.#checkAnyLaterWrites(lastRequiredWrite);
@@ -242,25 +226,13 @@ export class FaultCases {
 
   async #runRecorded(fault: string, random: Random): Promise<FaultCaseResult> {
     this.#recorded ??= new RecordedCycles(this.#record, new Random(this.#seed));
-    if (fault === "power loss")
-      return this.#checkRecordedPowerLoss(this.#recorded.losePower(random));
-    const { files, lastRequiredWrite, what: description } = this.#recorded.kill(random);
+    const isPowerLoss = fault === "power loss";
+    const crash = isPowerLoss ? this.#recorded.losePower(random) : this.#recorded.kill(random);
+    const { files, lastRequiredWrite, what } = crash;
     this.#fixture.replaceFiles(files);
-    return this.#checkLeftover(
-      { issued: lastRequiredWrite + 1, acknowledged: lastRequiredWrite, flushed: 0 },
-      lastRequiredWrite,
-      description,
-    );
-  }
-
-  async #checkRecordedPowerLoss({
-    files,
-    lastRequiredWrite,
-    what: description,
-  }: RecordedCrash): Promise<FaultCaseResult> {
-    this.#fixture.replaceFiles(files);
+    if (!isPowerLoss) return this.#checkLeftover(lastRequiredWrite + 1, lastRequiredWrite, what);
     const verdict = await this.#checkAnyLaterWrites(lastRequiredWrite);
-    return toCaseResult(countErrorAsLoss(verdict), description);
+    return toCaseResult(countErrorAsLoss(verdict), what);
   }
 
   /** Any subset of the writes after the last sync may have reached the disk, not only a prefix. */
@@ -310,7 +282,7 @@ export class FaultCases {
     const faultyCycle = await writeUnderFaults(engine, (n) => injectFault(disk, n));
     // Simulate a power loss only if all data must be durable: after a successful close, or at a
     // durability that syncs every write.
-    if (faultyCycle.isClosed || this.#isSynced) this.#fixture.losePower(random);
+    if (faultyCycle.isClosed || this.#fixture.isSynced) this.#fixture.losePower(random);
     else this.#fixture.kill();
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     return this.#checkAfterDiskFaults(faultyCycle, description);
@@ -332,42 +304,37 @@ export class FaultCases {
     const { files, paddingBytes } = readImage(dir);
     this.#fixture.replaceFiles(files, paddingBytes);
     if ("faultyCycle" in left) return this.#checkAfterDiskFaults(left.faultyCycle, description);
-    const { acknowledged } = left;
     // One more write may have been applied without being acknowledged.
-    const progress = { issued: acknowledged + 1, acknowledged, flushed: 0 };
-    return this.#checkLeftover(progress, acknowledged, description);
+    return this.#checkLeftover(left.acknowledged + 1, left.acknowledged, description);
   }
 
-  /** Runs all write cycles, starting from an empty store, until the simulated disk crashes. */
-  async #writeAll(isOver: () => boolean): Promise<WriteProgress> {
-    const progress = { issued: 0, acknowledged: 0, flushed: 0 };
+  /**
+   * Runs all write cycles, starting from an empty store, until the simulated disk crashes at a file
+   * operation. Returns the last write that was issued, and the last that reached each mark.
+   */
+  async #writeUntilCrash(operation: number, random: Random) {
+    this.#fixture.replaceFiles(new Map());
+    const disk = this.#fixture.disk!;
+    disk.crashAt(operation, random.nextBelow(3) / 2);
+    const progress = { issued: 0, acknowledged: 0, sure: 0 };
     try {
-      await runWriteCycles(this.#fixture, {
-        onIssued: (n) => {
-          progress.issued = n;
-        },
-        onAcknowledged: async (n, engine) => {
-          progress.acknowledged = n;
-          if (this.#isSynced || n % WRITES_PER_FLUSH !== 0) return;
-          await engine.flush();
-          progress.flushed = n;
-        },
-        onClosed: () => {
-          progress.flushed = progress.acknowledged;
-        },
-      });
+      await runMarkedCycles(
+        this.#fixture,
+        (mark, n) => (progress[mark] = n),
+        (n) => (progress.issued = n),
+      );
     } catch (error) {
-      if (!isOver()) throw error;
+      if (!disk.hasCrashed) throw error;
     }
     return progress;
   }
 
   async #checkLeftover(
-    progress: WriteProgress,
+    lastIssuedWrite: number,
     lastRequiredWrite: number,
     description: string,
   ): Promise<FaultCaseResult> {
-    const states = computeExpectedStates(progress.issued, this.#fixture.supports.atomicBatch);
+    const states = computeExpectedStates(lastIssuedWrite, this.#fixture.supports.atomicBatch);
     const verdict = await this.#openAndCheck(async (engine) => {
       const found = await checkStoreState(engine, states, (write) => write >= lastRequiredWrite);
       await engine.put(LATER_KEY, LATER_VALUE);
@@ -414,14 +381,6 @@ function countErrorAsLoss(verdict: Verdict): Verdict {
 
 function usedBytes(files: Files): number {
   return [...files.values()].reduce((sum, { length }) => sum + length, 0);
-}
-
-interface WriteProgress {
-  /** The last write that was issued, whether or not it was acknowledged. */
-  issued: number;
-  acknowledged: number;
-  /** The last write that a flush or a close has covered. */
-  flushed: number;
 }
 
 function toCaseResult(

@@ -18,8 +18,8 @@ import {
   SUITE_RUNNING,
 } from "./messages.ts";
 import { markWrite, type Recorder, RecordingError, recordOnce } from "./recorded-cycles.ts";
-import { StoreFixture, type StoreFixtureOptions } from "./store-fixture.ts";
-import { runRecordedCycles, writeUnderFaults } from "./write-cycles.ts";
+import { StoreFixture } from "./store-fixture.ts";
+import { runMarkedCycles, writeUnderFaults } from "./write-cycles.ts";
 import { applyWrite } from "./writes.ts";
 
 async function serveCases(engineTask: EngineTask): Promise<void> {
@@ -37,7 +37,7 @@ async function serveCases(engineTask: EngineTask): Promise<void> {
       sendLineToParent(ENGINE_RUNNING);
     }
   };
-  const cases = await FaultCases.prepare({ module, ...task, record }, task.seed);
+  const cases = await FaultCases.prepare({ module, ...task, record });
   sendLineToParent(
     JSON.stringify(Object.fromEntries(FAULT_NAMES.map((name) => [name, cases.getScope(name)]))),
   );
@@ -67,7 +67,7 @@ function sendResponse(response: CaseResponse): void {
  * ends.
  */
 async function writeUntilKilled(task: EngineTask): Promise<void> {
-  const fixture = new StoreFixture(await load(task), false);
+  const fixture = await load(task);
   sendLineToParent(ENGINE_RUNNING);
   const engine = await fixture.open();
   for (let n = 1; n < 1e6; n++) {
@@ -77,9 +77,9 @@ async function writeUntilKilled(task: EngineTask): Promise<void> {
 }
 
 async function runTracedCycles(task: EngineTask): Promise<void> {
-  const options = await load(task);
+  const fixture = await load(task);
   reportTracedProcess();
-  await runRecordedCycles(options, (what, write) => {
+  await runMarkedCycles(fixture, (what, write) => {
     markWrite(task.dir, what, write);
     reportTracedProcess();
   });
@@ -87,14 +87,14 @@ async function runTracedCycles(task: EngineTask): Promise<void> {
 }
 
 async function recover(task: EngineTask): Promise<void> {
-  const fixture = new StoreFixture(await load(task), false);
+  const fixture = await load(task);
   reportTracedProcess();
   await (await fixture.open()).close();
   process.exit(0);
 }
 
 async function runFaultyCycle(task: EngineTask): Promise<void> {
-  const fixture = new StoreFixture(await load(task), false);
+  const fixture = await load(task);
   sendLineToParent(ENGINE_RUNNING);
   const engine = await fixture.open();
   sendLineToParent(OPENED);
@@ -112,12 +112,12 @@ function reportTracedProcess(): void {
  * Loads the engine, including its native library, which most engines load only when they open their
  * first store.
  */
-async function load({ specifier, ...task }: EngineTask): Promise<StoreFixtureOptions> {
+async function load({ specifier, ...task }: EngineTask): Promise<StoreFixture> {
   const options = { module: await loadEngine(specifier), ...task };
   const dir = `${task.dir}-first`;
   await (await new StoreFixture({ ...options, dir }, false).open()).close();
   fs.rmSync(dir, { recursive: true, force: true });
-  return options;
+  return new StoreFixture(options, false);
 }
 
 const TASKS = {

@@ -64,6 +64,11 @@ export class StoreFixture {
     return this.#options.module.supports;
   }
 
+  /** Whether each acknowledged write must survive a power loss. */
+  get isSynced(): boolean {
+    return this.#options.durability === "group" || this.#options.durability === "sync";
+  }
+
   /** Replaces all files of the store with `files`. */
   replaceFiles(files: Files, paddingBytes: StoreImage["paddingBytes"] = new Map()): void {
     if (this.#disk !== undefined) {

@@ -3,7 +3,7 @@
 
 import type { Engine } from "../../engines/engine.ts";
 import { checkPossibleValues, type Verdict } from "./check-store.ts";
-import { StoreFixture, type StoreFixtureOptions } from "./store-fixture.ts";
+import type { StoreFixture } from "./store-fixture.ts";
 import { applyWrite, getWriteChanges, KEY_NAMES } from "./writes.ts";
 
 /** Number of writes in each cycle. The last cycle ends with a kill or a clean close. */
@@ -13,7 +13,7 @@ export const TOTAL_CYCLE_WRITES = WRITES_PER_CYCLE.reduce((sum, writes) => sum +
  * Writes between two flushes. At durability levels below `group`, only flushed writes are
  * guaranteed to survive a power loss.
  */
-export const WRITES_PER_FLUSH = 13;
+const WRITES_PER_FLUSH = 13;
 
 interface CycleEvents {
   readonly onIssued?: (write: number) => void;
@@ -50,18 +50,16 @@ export async function runWriteCycles(fixture: StoreFixture, events: CycleEvents)
  */
 export type WriteMark = "acknowledged" | "sure";
 
-/**
- * Runs all cycles on real files, for recording with strace. Calls `onMark` whenever a write is
- * acknowledged or becomes durable.
- */
-export async function runRecordedCycles(
-  options: StoreFixtureOptions,
+/** Runs all cycles, and calls `onMark` whenever a write is acknowledged or becomes durable. */
+export async function runMarkedCycles(
+  fixture: StoreFixture,
   onMark: (mark: WriteMark, write: number) => void,
+  onIssued: (write: number) => void = () => {},
 ): Promise<void> {
-  const { durability } = options;
-  const isSynced = durability === "group" || durability === "sync";
+  const { isSynced } = fixture;
   let last = 0;
-  await runWriteCycles(new StoreFixture(options, false), {
+  await runWriteCycles(fixture, {
+    onIssued,
     onAcknowledged: async (n, engine) => {
       last = n;
       onMark("acknowledged", n);
@@ -92,7 +90,7 @@ export interface FaultyCycleResult {
  */
 export async function writeUnderFaults(
   engine: Engine,
-  injectFault: (write: number) => void = () => {},
+  injectFault: (write: number) => void,
 ): Promise<FaultyCycleResult> {
   const possible: (readonly number[])[] = KEY_NAMES.map(() => [0]);
   injectFault(0);

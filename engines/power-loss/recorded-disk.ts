@@ -31,7 +31,11 @@ class RecordedDisk {
    */
   readonly #syncs = new Map<number, { readonly changes: number; readonly version: number }>();
 
-  apply(event: DiskEvent): void {
+  constructor(events: Iterable<DiskEvent>) {
+    for (const event of events) this.#apply(event);
+  }
+
+  #apply(event: DiskEvent): void {
     const file = this.#files.get(event.file);
     switch (event.kind) {
       case "open":
@@ -109,16 +113,12 @@ export function computeFilesAfterPowerLoss(
   events: Iterable<DiskEvent>,
   random: RandomLike,
 ): Map<string, Uint8Array> {
-  const disk = new RecordedDisk();
-  for (const event of events) disk.apply(event);
-  return disk.losePower(random);
+  return new RecordedDisk(events).losePower(random);
 }
 
 /** Returns the files, by path, that remain if the process is killed after these events. */
 export function computeFilesAfterKill(events: Iterable<DiskEvent>): Map<string, Uint8Array> {
-  const disk = new RecordedDisk();
-  for (const event of events) disk.apply(event);
-  return disk.files();
+  return new RecordedDisk(events).files();
 }
 
 /** A change, or the start or end of a sync. Paths are relative to the recorded directory. */
