@@ -16,10 +16,12 @@ import { StepTarget } from "../measure/steps/step-target.ts";
 import type { TargetOptions } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { Target } from "../measure/target.ts";
+import { awaitAll } from "../system/await-all.ts";
 import {
   type AcknowledgedWrites,
   ClientTarget,
   type ClientTargetOptions,
+  countRead,
   isFatalClientError,
   type UserBytes,
 } from "./client-target.ts";
@@ -151,20 +153,15 @@ class ClientBackend implements StepBackend {
     if (this.#contexts.delete(mapKey)) return context;
     this.#shared.hasReadsForContext = true;
     const found = await this.#client.get(key);
-    this.#countRead(key, found.values);
+    countRead(this.#shared.userBytes, key, found.values);
     return found.context;
   }
 
   #resolveSiblings(key: Uint8Array, values: readonly Uint8Array[]): Uint8Array | undefined {
-    this.#countRead(key, values);
+    countRead(this.#shared.userBytes, key, values);
     if (values.length < 2) return values[0];
     this.#shared.hasSiblings = true;
     return values.toSorted(Buffer.compare).at(-1);
-  }
-
-  #countRead(key: Uint8Array, values: readonly Uint8Array[]): void {
-    if (values.length === 0) return;
-    this.#shared.userBytes.read += values.reduce((sum, { length }) => sum + length, key.length);
   }
 
   #checkFailures(): void {
@@ -176,13 +173,4 @@ function createScanOptionError(option: string): WorkloadError {
   const problem = `clusters and databases do not support the option ${option} of scan`;
   const fix = "remove it from the workload file, or measure a single engine";
   return new WorkloadError("WORKLOAD_MODULE", `${problem}; ${fix}`);
-}
-
-/** Like `Promise.all`, but waits for all requests even if one fails, so none outlives its step. */
-async function awaitAll<T>(requests: readonly Promise<T>[]): Promise<T[]> {
-  const outcomes = await Promise.allSettled(requests);
-  return outcomes.map((outcome) => {
-    if (outcome.status === "rejected") throw outcome.reason;
-    return outcome.value;
-  });
 }

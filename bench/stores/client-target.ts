@@ -53,6 +53,12 @@ export interface UserBytes {
   read: number;
 }
 
+export function countRead(bytes: UserBytes, key: Uint8Array, values: readonly Uint8Array[]): void {
+  if (values.length === 0) return;
+  bytes.read += key.length;
+  for (const value of values) bytes.read += value.length;
+}
+
 export class ClientTarget extends StoreTarget {
   readonly isElsewhere: boolean;
   readonly #clients: readonly StoreClient[];
@@ -286,14 +292,8 @@ export class ClientTarget extends StoreTarget {
   }
 
   #recordRead({ key }: Operation, result: Found): Uint8Array | undefined {
-    this.#countRead(key, result.values);
+    countRead(this.#userBytes, key, result.values);
     return this.#resolveSiblings(result);
-  }
-
-  #countRead(key: Uint8Array, values: readonly Uint8Array[]): void {
-    if (values.length === 0) return;
-    this.#userBytes.read += key.length;
-    for (const value of values) this.#userBytes.read += value.length;
   }
 
   #resolveSiblings({ values }: Found): Uint8Array | undefined {
@@ -321,7 +321,7 @@ export class ClientTarget extends StoreTarget {
       const page = await storeClient.scan(from, scanLength - rows);
       if ((page.attempts ?? 1) > 1) this.#retried++;
       rows += page.entries.length;
-      for (const entry of page.entries) this.#countRead(entry.key, entry.values);
+      for (const entry of page.entries) countRead(this.#userBytes, entry.key, entry.values);
       if (page.next === undefined) break;
       from = page.next;
     }

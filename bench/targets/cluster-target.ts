@@ -1,6 +1,7 @@
 // An in-process cluster as the target of a run. This file is imported lazily, so runs of a single
 // engine do not load the cluster's modules.
 
+import { keepsSiblings } from "../../cluster/keyspace.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
@@ -9,7 +10,6 @@ import { type ClusterStore, ClusterStoreClient } from "../stores/cluster/cluster
 import {
   computePromises,
   formatClusterNote,
-  keepsSiblings,
   type MeasuredCluster,
 } from "../stores/cluster/measured-cluster.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";

@@ -1,6 +1,7 @@
 // Run targets for clusters whose nodes are separate processes: either a cluster that is already
 // running, or nodes that are started for the run and can have faults injected.
 
+import { keepsSiblings } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { isDriverEngine, loadEngine } from "../../engines/registry.ts";
@@ -17,7 +18,6 @@ import { ClusterSpace } from "../stores/cluster/cluster-space.ts";
 import {
   createMeasuredKeyspace,
   getNodeSlowness,
-  keepsSiblings,
   listClientCentres,
   type MeasuredCluster,
   sumCentreCounts,

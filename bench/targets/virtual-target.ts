@@ -1,6 +1,7 @@
 // The run target for a simulated cluster, which runs in virtual time with modelled message
 // latencies.
 
+import { keepsSiblings } from "../../cluster/keyspace.ts";
 import { crc32 } from "node:zlib";
 import { scaleTimeouts } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
@@ -36,7 +37,6 @@ import { ClusterStoreClient } from "../stores/cluster/cluster-client.ts";
 import {
   computePromises,
   createMeasuredKeyspace,
-  keepsSiblings,
   listClientCentres,
   planEvenRing,
 } from "../stores/cluster/measured-cluster.ts";

@@ -21,7 +21,7 @@ import type {
   ScanEntry,
 } from "../../../reports/model/commands/cluster.ts";
 import { parseCount } from "../../spec/numbers.ts";
-import { createRuntimeWithoutNetwork } from "../../stores/cluster/real-runtime.ts";
+import { createClientRuntime } from "../../stores/cluster/real-runtime.ts";
 import { Exit, parseChoice, parseExactChoice, UsageError } from "../../system/usage.ts";
 import { readClientCredentials } from "../../targets/credentials.ts";
 import type { CliContext } from "../context.ts";
@@ -74,10 +74,10 @@ async function printReplicas(context: CliContext, key: string, flags: RequestFla
     throw new UsageError("--replicas queries every replica: leave out --consistency");
   }
   const target = new AdminTarget(context, flags);
-  const runtime = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
+  const runtime = createClientRuntime(`client-${process.pid}`, context);
   const options = { ...readClientCredentials(flags), key, keyspace: flags.keyspace };
   const report = await inspectKey(
-    { ...runtime, turns: context.timer },
+    runtime,
     { ...options, addresses: target.listAddresses() },
   );
   if (flags.json) context.out(`${JSON.stringify(report satisfies KeyReplicasDocument)}\n`);

@@ -5,7 +5,7 @@ import {
   type ConnectOptions,
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
-import { createRuntimeWithoutNetwork } from "../../stores/cluster/real-runtime.ts";
+import { createClientRuntime } from "../../stores/cluster/real-runtime.ts";
 import { readClientCredentials } from "../../targets/credentials.ts";
 import type { CliContext } from "../context.ts";
 import { type AddressFlags, readClusterAddresses } from "./cluster-address.ts";
@@ -16,11 +16,7 @@ export function connectToCluster(
   flags: AddressFlags,
   onPeer?: ConnectOptions["onPeer"],
 ): Promise<Connection> {
-  const runtime = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
+  const runtime = createClientRuntime(`client-${process.pid}`, context);
   const addresses = readClusterAddresses(flags);
-  // `turns` schedules work for a later tick of the event loop.
-  return connect(
-    { ...runtime, turns: context.timer },
-    { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) },
-  );
+  return connect(runtime, { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) });
 }

@@ -19,7 +19,7 @@ import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import { renderTable } from "../../../reports/page/html/table.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
-  createRuntimeWithoutNetwork,
+  createClientRuntime,
   type RealRuntimeDeps,
 } from "../../stores/cluster/real-runtime.ts";
 import { renderKeyMark } from "./ring.ts";
@@ -62,10 +62,10 @@ export async function renderKeyLookup(
   if (access === "token" && token === undefined) return explain(tokenAdvice);
   const { cluster, ring } = view.ownership;
   const addresses = view.nodes.flatMap(({ address }) => (address ? `${cluster}@${address}` : []));
-  const runtime = createRuntimeWithoutNetwork(`page-${process.pid}-${++lookupCount}`, deps);
+  const runtime = createClientRuntime(`page-${process.pid}-${++lookupCount}`, deps);
   try {
     const report = await inspectKey(
-      { ...runtime, turns: deps.timer },
+      runtime,
       { addresses, key, keyspace: keyspace.name, omitsValues: true, ...(token && { token }) },
     );
     const nodes = report.replicas.map(({ node }) => node);

@@ -7,7 +7,7 @@ import {
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
 import { listClientCentres } from "./measured-cluster.ts";
-import { createRuntimeWithoutNetwork, type RealRuntimeDeps } from "./real-runtime.ts";
+import { createClientRuntime, type RealRuntimeDeps } from "./real-runtime.ts";
 import { PeerEvents } from "./remote-cluster.ts";
 
 /** The credentials that a client presents to a cluster or an agent. */
@@ -22,17 +22,13 @@ export interface ClientConnections {
 
 /** Rejects with the errors of `connect`. */
 export async function connectClients(
-  { clock, timer }: RealRuntimeDeps,
+  deps: RealRuntimeDeps,
   addresses: readonly string[],
   credentials: Credentials = {},
 ): Promise<ClientConnections> {
   const peers = new PeerEvents();
   const { onPeer } = peers;
-  const createRuntime = (name: string) => ({
-    ...createRuntimeWithoutNetwork(name, { clock, timer }),
-    // Schedules callbacks in the current or the next event-loop tick.
-    turns: timer,
-  });
+  const createRuntime = (name: string) => createClientRuntime(name, deps);
   const first = await connect(createRuntime("client"), { addresses, onPeer, ...credentials });
   const keyspace = first.keyspaces[0]!;
   const centres = listClientCentres(keyspace.replicas);

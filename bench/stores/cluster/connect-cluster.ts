@@ -10,7 +10,7 @@ import {
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { systemTimer } from "../../measure/time/timer.ts";
 import { NODE_ADDRESS } from "./node-address.ts";
-import { createRuntimeWithoutNetwork } from "./real-runtime.ts";
+import { createClientRuntime } from "./real-runtime.ts";
 
 export interface ConnectClusterOptions extends Omit<ConnectOptions, "addresses" | "credentials"> {
   /** PEM-encoded certificates and key, as written by `ringbench certs client`. Default: no TLS. */
@@ -38,11 +38,7 @@ export async function connectCluster(
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
   const deps = { clock: systemClock, timer: systemTimer };
-  const runtime = {
-    ...createRuntimeWithoutNetwork(`client-${process.pid}`, deps),
-    // Schedules callbacks in the current or the next event-loop tick.
-    turns: systemTimer,
-  };
+  const runtime = createClientRuntime(`client-${process.pid}`, deps);
   const credentials = tls && { credentials: createClientCredentials(tls) };
   return connect(runtime, { ...options, ...credentials, addresses: list });
 }

@@ -32,6 +32,7 @@ import type { NodeCounters } from "../../measure/record/node-counters.ts";
 import type { StoreModule } from "../../measure/store.ts";
 import type { Timer } from "../../measure/time/timer.ts";
 import type { StalenessOracle } from "../../staleness/oracle.ts";
+import { awaitAll } from "../../system/await-all.ts";
 import { createClientTarget } from "../client-backend.ts";
 import type { UserBytes } from "../client-target.ts";
 import { sumStats } from "../sum-stats.ts";
@@ -148,13 +149,13 @@ async function openCluster(
     }
     // Start all nodes concurrently, since a new node waits up to a second for the other nodes of
     // its ring.
-    await settleAll(nodes.map((node) => node.start()));
+    await awaitAll(nodes.map((node) => node.start()));
     const client = createClient(network, real, ring, keyspace);
     const userBytes: UserBytes = { written: 0, read: 0 };
     const clients = [new ClusterStoreClient(client, keyspace, cluster)];
     const stop = async (): Promise<void> => {
       client.close();
-      await settleAll(nodes.map((node) => node.stop())).finally(release);
+      await awaitAll(nodes.map((node) => node.stop())).finally(release);
       if (failures.length > 0) throw failures[0];
     };
     let closing: Promise<void> | undefined;
@@ -211,13 +212,6 @@ function readCounters(nodes: readonly ClusterNode[], meter: EngineMeter): NodeCo
 function sumClusterStats(engines: readonly Engine[], userBytes: UserBytes) {
   const sums = sumStats(engines.map((engine) => engine.stats()));
   return { ...sums, userBytesWritten: userBytes.written, userBytesRead: userBytes.read };
-}
-
-/** Waits for all promises to settle, and then rejects with the first error, if any. */
-async function settleAll(promises: readonly Promise<void>[]): Promise<void> {
-  const results = await Promise.allSettled(promises);
-  const failed = results.find((end) => end.status === "rejected");
-  if (failed !== undefined) throw failed.reason;
 }
 
 function claimCluster(

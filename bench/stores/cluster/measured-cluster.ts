@@ -6,6 +6,7 @@ import type { Consistency, QuorumRequirement } from "../../../cluster/replicatio
 import { computeQuorumRequirement } from "../../../cluster/replication/quorum-count.ts";
 import { Topology } from "../../../cluster/replication/topology.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
+import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { Ring } from "../../../cluster/ring/ring.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
@@ -88,11 +89,6 @@ export function createMeasuredKeyspace(
 ): Keyspace {
   const quorum = sloppy ? "sloppy" : "strict";
   return createKeyspace({ name, replicas, conflicts, durability, quorum });
-}
-
-/** Whether concurrent writes are kept as siblings. */
-export function keepsSiblings({ conflicts }: MeasuredCluster): boolean {
-  return conflicts === "dvv" || conflicts === "vector-clock";
 }
 
 // Labels and settings in the report
@@ -290,14 +286,8 @@ export function computeQuorumNeedInCentre(
   const placement = placements.getOrInsertComputed(key, () =>
     buildPlacement(createKeyspace({ name: "data", replicas }), replicas),
   );
-  const { keyspace, topology } = placement;
-  return computeQuorumRequirement(consistency, {
-    keyspace,
-    topology,
-    localDc: dc,
-    pending: [],
-    operation,
-  });
+  const context = { ...placement, localDc: dc, pending: [], operation };
+  return computeQuorumRequirement(consistency, context);
 }
 
 /**
@@ -311,10 +301,7 @@ const placements = new Map<string, ReturnType<typeof buildPlacement>>();
  * quorum requirements.
  */
 function buildPlacement(keyspace: Keyspace, centres: ByCentre) {
-  const names = Object.entries(centres).flatMap(([dc, count]) => Array<string>(count).fill(dc));
-  const nodes = names.map((dc, i) => {
-    return { id: `n${i + 1}`, capacity: 1, rack: `rack${i + 1}`, dc };
-  });
+  const nodes = listEvenNodes(centres);
   const tokens = Uint32Array.from(nodes, (_, i) => i);
   const owners = Uint16Array.from(tokens);
   const ring = new Ring({ epoch: 1, strategy: "random-tokens", nodes, tokens, owners });
@@ -472,28 +459,19 @@ const PARTITIONS_PER_NODE = 16;
 /** Cached rings, since planning takes up to a second and is often repeated. */
 const plans = new Map<string, Ring>();
 
-/**
- * Plans the ring of a cluster with identical nodes n1, n2, ..., equal shares of the keys, and one
- * rack per node.
- */
+/** Plans the ring of a cluster with identical nodes, and equal shares of the keys. */
 export function planEvenRing(nodes: ByCentre, replicas: ByCentre): Ring {
-  const cacheKey = JSON.stringify([nodes, replicas]);
-  const known = plans.get(cacheKey);
-  if (known !== undefined) return known;
-  const centres = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
-  const members = centres.map((dc, i) => {
-    return { id: `n${i + 1}`, capacity: 1, rack: `rack${i + 1}`, dc };
+  return plans.getOrInsertComputed(JSON.stringify([nodes, replicas]), () => {
+    const members = listEvenNodes(nodes);
+    const partitions = 2 ** Math.ceil(Math.log2(members.length * PARTITIONS_PER_NODE));
+    return plan(undefined, members, { replicas }, fixedPartitions(partitions), new Random(1)).ring;
   });
-  const partitions = 2 ** Math.ceil(Math.log2(members.length * PARTITIONS_PER_NODE));
-  const { ring } = plan(
-    undefined,
-    members,
-    { replicas },
-    fixedPartitions(partitions),
-    new Random(1),
-  );
-  plans.set(cacheKey, ring);
-  return ring;
+}
+
+/** Lists identical nodes n1, n2, ..., with one rack per node. */
+function listEvenNodes(counts: ByCentre): RingNode[] {
+  const centres = Object.entries(counts).flatMap(([dc, count]) => Array<string>(count).fill(dc));
+  return centres.map((dc, i) => ({ id: `n${i + 1}`, capacity: 1, rack: `rack${i + 1}`, dc }));
 }
 
 // Clients are distributed evenly over the C data centres that have replicas: client i is in data

@@ -3,16 +3,8 @@
 import os from "node:os";
 import { fileURLToPath } from "node:url";
 
-const IS_SOURCE = import.meta.url.endsWith(".ts");
-const ENTRY = fileURLToPath(
-  new URL(IS_SOURCE ? "../../cli/node-main.ts" : "../../cli/node-main.js", import.meta.url),
-);
-const METERED_ENTRY = fileURLToPath(
-  new URL(
-    IS_SOURCE ? "../../cli/metered-node-main.ts" : "../../cli/metered-node-main.js",
-    import.meta.url,
-  ),
-);
+const ENTRY = fileURLToPath(new URL("../../cli/node-main.ts", import.meta.url));
+const METERED_ENTRY = fileURLToPath(new URL("../../cli/metered-node-main.ts", import.meta.url));
 /** The default of Node's `--v8-pool-size` (doc/api/cli.md, src/node_options.h). */
 const HELPER_THREADS_MAX = 4;
 

@@ -5,6 +5,7 @@ import type { Clock } from "../../../engines/storage/machine.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { Random } from "../../../workloads/random.ts";
 import type { StoreClient } from "../../measure/store-client.ts";
+import { awaitAll } from "../../system/await-all.ts";
 
 export interface PlainLoad {
   readonly clients: number;
@@ -94,9 +95,4 @@ export async function runPlainLoad(
   const [p50Ns, p99Ns] = latencies.valuesAtPercentiles([50, 99]) as [number, number];
   const operations = latencies.totalCount;
   return { operations, opsPerSec: (1e9 * operations * clients) / busyNs, p50Ns, p99Ns };
-}
-
-async function awaitAll(promises: readonly Promise<unknown>[]): Promise<void> {
-  await Promise.allSettled(promises);
-  await Promise.all(promises);
 }

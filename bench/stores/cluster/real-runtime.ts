@@ -44,6 +44,11 @@ export function createRealRuntime(
   return { ...createRuntimeWithoutNetwork(nodeId, deps), network };
 }
 
+/** The runtime of a gRPC client. `turns` schedules callbacks in the event loop. */
+export function createClientRuntime(name: string, deps: RealRuntimeDeps) {
+  return { ...createRuntimeWithoutNetwork(name, deps), turns: deps.timer };
+}
+
 /** A runtime without a network, for callers that provide their own. */
 export function createRuntimeWithoutNetwork(
   nodeId: NodeId,
