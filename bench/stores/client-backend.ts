@@ -44,14 +44,11 @@ interface SharedState {
   /** Errors of the nodes' background work; the first one ends the run. */
   readonly failures: readonly unknown[];
   hasSiblings: boolean;
-  hasReadsForContext: boolean;
-  hasBoundedScans: boolean;
 }
 
 function createClientDriver(options: ClientTargetOptions): StepDriver {
   const { clients, userBytes, failures = [], acknowledged = { hasAny: false } } = options;
-  const flags = { hasSiblings: false, hasReadsForContext: false, hasBoundedScans: false };
-  const shared: SharedState = { userBytes, acknowledged, failures, ...flags };
+  const shared: SharedState = { userBytes, acknowledged, failures, hasSiblings: false };
   return {
     isElsewhere: options.isElsewhere ?? false,
     createBackend: (client) => new ClientBackend(selectForClient(clients, client), shared),
@@ -67,10 +64,6 @@ function listNotes({ getMany, batch }: StoreCalls, shared: SharedState): string[
     `stale reads and lost writes were not checked ${where}`,
     getMany > 0 && `${where}, getMany sent one concurrent request per key`,
     batch > 0 && `${where}, batch sent one concurrent request per key, and was not atomic`,
-    shared.hasBoundedScans &&
-      `${where}, a scan read up to its limit, and the client dropped the rows beyond its end`,
-    shared.hasReadsForContext &&
-      "with vector clocks, a write first read its key, unless the step had already read it",
     shared.hasSiblings && "some reads found siblings, and returned the bytewise greatest",
   ].filter((note) => note !== false);
 }
@@ -124,7 +117,6 @@ class ClientBackend implements StepBackend {
     this.#checkFailures();
     const entries: Entry[] = [];
     const end = lt && Buffer.from(lt);
-    if (end !== undefined) this.#shared.hasBoundedScans = true;
     let from: Uint8Array | undefined = Buffer.from(gte ?? []);
     while (from !== undefined && entries.length < limit) {
       const page = await this.#client.scan(from, limit - entries.length);
@@ -151,7 +143,6 @@ class ClientBackend implements StepBackend {
     const mapKey = toMapKey(key);
     const context = this.#contexts.get(mapKey);
     if (this.#contexts.delete(mapKey)) return context;
-    this.#shared.hasReadsForContext = true;
     const found = await this.#client.get(key);
     countRead(this.#shared.userBytes, key, found.values);
     return found.context;
