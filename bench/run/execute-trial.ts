@@ -21,7 +21,7 @@ import type { Turns } from "./rounds/turns.ts";
 import type { RunObserver } from "./run-observer.ts";
 import type { VirtualRun } from "./worker/run-thread.ts";
 import { StepWatchdog } from "./worker/step-watchdog.ts";
-import { dispatchRunNote, isEngineLike, type RunNote } from "./worker/trial-messages.ts";
+import { isEngineLike, type RunNote } from "./worker/trial-messages.ts";
 import { executeInChildProcess } from "./worker/trial-process.ts";
 import { WorkThread } from "./worker/work-thread.ts";
 
@@ -81,12 +81,8 @@ async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<
   const traceFile = run.workload.trace && locateTrace(run.workload.trace);
   const task = { run, keepsHistory: observer.onHistory !== undefined, traceFile };
   try {
-    const row = await new StepWatchdog(observer.signal).supervise((onNote) => {
-      const dispatch = (note: RunNote): void => {
-        onNote(note);
-        dispatchRunNote(note, observer);
-      };
-      return thread.run(task, observer.signal, dispatch, observer.onOutput);
+    const row = await new StepWatchdog(observer).supervise((onNote) => {
+      return thread.run(task, observer.signal, onNote, observer.onOutput);
     });
     if (hasWorkloadFile(run)) await thread.close();
     else thread.release();

@@ -14,7 +14,7 @@ import type { Interleaver } from "../interleaver.ts";
 import type { RunObserver } from "../run-observer.ts";
 import { evictFromPageCache } from "../stores/cold.ts";
 import { StepWatchdog } from "./step-watchdog.ts";
-import { dispatchRunNote, type RunNote, type TrialTask } from "./trial-messages.ts";
+import type { TrialTask } from "./trial-messages.ts";
 import { TrialWorker } from "./trial-worker.ts";
 
 interface ChildProcessOptions {
@@ -74,15 +74,8 @@ export async function* executeInChildProcess(
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
-  const watchdog = new StepWatchdog(signal);
-  const resume = (grant: SliceGrant) => {
-    return watchdog.supervise((onNote) => {
-      return worker.next(grant, (note) => {
-        onNote(note as RunNote);
-        dispatchRunNote(note as RunNote, observer);
-      });
-    });
-  };
+  const watchdog = new StepWatchdog(observer);
+  const resume = (grant: SliceGrant) => watchdog.supervise((onNote) => worker.next(grant, onNote));
   try {
     for (let rows = 0; !isAged || onCrashCheck || rows < trial.runs.length; rows++) {
       const { done } = await (interleaver?.runInSlices(resume) ?? resume({}));

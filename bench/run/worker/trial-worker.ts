@@ -13,7 +13,7 @@ import { WorkerProcess } from "../../system/worker/worker-process.ts";
 import { isEmbedded } from "../../targets.ts";
 import type { LastWrites, RunObserver } from "../run-observer.ts";
 import { combineVerdicts } from "../verify/crash-check.ts";
-import type { TrialRequests, TrialTask } from "./trial-messages.ts";
+import type { RunNote, TrialRequests, TrialTask } from "./trial-messages.ts";
 
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
@@ -42,9 +42,9 @@ export class TrialWorker {
   }
 
   /** Executes the next run, or a slice of it. Rejects as `WorkerProcess.request` does. */
-  async next(ask: Next["ask"], onNote: (note: unknown) => void): Promise<Next["answer"]> {
+  async next(ask: Next["ask"], onNote: (note: RunNote) => void): Promise<Next["answer"]> {
     try {
-      const answer = await this.#process.request("next", ask, onNote);
+      const answer = await this.#process.request("next", ask, (note) => onNote(note as RunNote));
       if (answer.done?.row !== undefined) this.#rowCount++;
       return answer;
     } catch (error) {

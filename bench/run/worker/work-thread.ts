@@ -16,6 +16,7 @@ import {
   getWorkerEnvironment,
   getWorkerExecArgv,
 } from "../../../engines/threads/worker-entry.ts";
+import { onAbort } from "../../system/on-abort.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
 import { type Failure, ForwardedFailure, toFailure } from "../failure.ts";
 
@@ -88,27 +89,23 @@ export class WorkThread<Task, Note, Result> {
    * @param signal ends the work early with a partial result.
    * @param onOutput receives the thread's output; without it, the output is dropped.
    */
-  run(
+  async run(
     task: Task,
     signal?: AbortSignal,
     onNote?: (note: Note) => void,
     onOutput?: OnOutput,
   ): Promise<Result> {
     this.#onOutput = onOutput;
-    const interrupt = (): void => this.#send({ kind: "interrupt" });
-    const settled = new Promise<Result>((resolve, reject) => {
-      this.#onResponse = (response) => {
-        if (response.kind === "note") onNote?.(response.note);
-        else if (response.kind === "done") resolve(response.result);
-        else reject(new ForwardedFailure(response.failure));
-      };
-      if (this.#exitFailure !== undefined)
-        this.#onResponse({ kind: "failed", failure: this.#exitFailure });
-      this.#send({ kind: "task", task });
-      signal?.addEventListener("abort", interrupt);
-      if (signal?.aborted) interrupt();
-    });
-    return settled.finally(() => signal?.removeEventListener("abort", interrupt));
+    if (this.#exitFailure !== undefined) throw new ForwardedFailure(this.#exitFailure);
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
+    this.#onResponse = (response) => {
+      if (response.kind === "note") onNote?.(response.note);
+      else if (response.kind === "done") resolve(response.result);
+      else reject(new ForwardedFailure(response.failure));
+    };
+    this.#send({ kind: "task", task });
+    using _listener = onAbort(signal, () => this.#send({ kind: "interrupt" }));
+    return await promise;
   }
 
   /** Returns the thread to the pool. Its last task must have finished. */

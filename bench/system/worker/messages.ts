@@ -19,11 +19,10 @@ export type WorkerRequest =
 
 /** An error with the fields from which the runner recreates it. */
 export interface SerializedError {
-  readonly name: string;
-  readonly code: string | undefined;
+  readonly code?: string;
   readonly message: string;
-  readonly file: string | undefined;
-  readonly offset: number | undefined;
+  readonly file?: string;
+  readonly offset?: number;
 }
 
 export type WorkerResponse =

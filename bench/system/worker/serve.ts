@@ -4,6 +4,7 @@
 import module from "node:module";
 import {
   type RequestMap,
+  type SerializedError,
   TASK_VARIABLE,
   type WorkerRequest,
   type WorkerResponse,
@@ -46,8 +47,8 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
       const answer = await handlers[kind](args);
       response = { kind: "done", answer, helpers: listHelpers() };
     } catch (error) {
-      const { name, code, message, file, offset } = error as Error & Record<string, never>;
-      response = { kind: "failed", error: { name, code, message, file, offset } };
+      const { code, message, file, offset } = error as Required<SerializedError>;
+      response = { kind: "failed", error: { code, message, file, offset } };
     }
     // Node saves its compile cache only on a normal exit, and this process may be killed as soon as
     // it has responded.

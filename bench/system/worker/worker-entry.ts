@@ -6,7 +6,7 @@ import { disableReaper } from "../process/reaper.ts";
 
 export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.
-  module.enableCompileCache?.();
+  module.enableCompileCache();
   registerOwnImports();
   // The runner cleans up after this process, so it needs no cleanup process of its own.
   disableReaper();

@@ -25,14 +25,6 @@ import {
 
 const STDERR_LINES = 3;
 
-/** The process exited during a request, for example because it reached its memory limit. */
-class ProcessEnded extends Error {
-  constructor(message: string) {
-    super(message);
-    this.name = "ProcessEnded";
-  }
-}
-
 interface WorkerProcessOptions {
   /** The cgroup that limits the process's memory. Default: no limit. */
   readonly group?: MemoryGroup | undefined;
@@ -91,7 +83,7 @@ export class WorkerProcess<Requests extends RequestMap<Requests>> {
     });
   }
 
-  /** Resolves to the response. Rejects with the engine's EngineError, or with ProcessEnded. */
+  /** Resolves to the response. Rejects with the worker's error, or if the process has ended. */
   async request<Kind extends keyof Requests & string>(
     kind: Kind,
     args: Requests[Kind]["ask"],
@@ -166,24 +158,16 @@ export class WorkerProcess<Requests extends RequestMap<Requests>> {
   }
 
   #finish(message: string): void {
-    this.#exitError = new ProcessEnded(message);
-    const { name } = this.#exitError;
-    const unknown = { code: undefined, file: undefined, offset: undefined };
-    this.#onResponse({ kind: "failed", error: { name, message, ...unknown } });
+    this.#exitError = new Error(message);
+    this.#onResponse({ kind: "failed", error: { message } });
   }
 }
 
 /** Recreates the error, because classes are lost in messages between processes. */
-function restoreError({ code, message, file, offset }: SerializedError): Error {
-  if (code?.startsWith("ENGINE_")) {
-    const location = {
-      ...(file === undefined ? {} : { file }),
-      ...(offset === undefined ? {} : { offset }),
-    };
-    return new EngineError(code as EngineErrorCode, message, location);
-  }
+function restoreError({ code, message, ...where }: SerializedError): Error {
+  if (code?.startsWith("ENGINE_")) return new EngineError(code as EngineErrorCode, message, where);
   if (code?.startsWith("CLUSTER_")) return new ClusterError(code as ClusterErrorCode, message);
   if (code?.startsWith("WORKLOAD_")) return new WorkloadError(code as WorkloadErrorCode, message);
   // Some codes, such as those of stores, determine the exit code.
-  return Object.assign(new ProcessEnded(message), code === undefined ? {} : { code });
+  return Object.assign(new Error(message), code === undefined ? {} : { code });
 }
