@@ -52,12 +52,6 @@ export function listEmbeddedFiles(sources: readonly string[], directive: RegExp)
   });
 }
 
-/** Returns "" if there is no such file. */
-export function readOptionalFile(...parts: string[]): string {
-  const file = path.join(...parts);
-  return isFile(file) ? fs.readFileSync(file, "utf8") : "";
-}
-
 /** Returns undefined outside a repository. Without optional locks, git leaves its index alone. */
 function runGit(dir: string, ...args: string[]): string | undefined {
   const options = { cwd: dir, encoding: "utf8", maxBuffer: GIT_OUTPUT_BYTES_MAX } as const;

@@ -2,11 +2,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { readTextOrEmpty } from "../system/files.ts";
 import {
   listEmbeddedFiles,
   listMatchingFiles,
   listTrackedFiles,
-  readOptionalFile,
 } from "./checkout.ts";
 import { type EngineSource, FOLDER_ORIGIN, FROM_SOURCE, type Recipe } from "./recipe.ts";
 import type { Workspace } from "./workspace.ts";
@@ -97,7 +97,7 @@ export function readGoModule(goMod: string): string | undefined {
 
 /** Throws why the folder cannot be built. */
 export function listGoInputs(name: GoDriver, dir: string): string[] {
-  const text = readOptionalFile(dir, "go.mod");
+  const text = readTextOrEmpty(path.join(dir, "go.mod"));
   const module = readGoModule(text);
   const wrongBranch = name === "pebble" ? describeWrongPebbleBranch(module) : undefined;
   if (wrongBranch !== undefined) throw new Error(wrongBranch);
@@ -105,7 +105,7 @@ export function listGoInputs(name: GoDriver, dir: string): string[] {
     const found = module === undefined ? "it has no go.mod" : `it is the module ${module}`;
     throw new Error(`${found}; name a folder with the module ${GO_MODULES[name]}`);
   }
-  if (/^replace\b/m.test(`${text}\n${readOptionalFile(dir, "go.work")}`)) {
+  if (/^replace\b/m.test(`${text}\n${readTextOrEmpty(path.join(dir, "go.work"))}`)) {
     const problem = "its go.mod or go.work has `replace`, which Go ignores in a dependency";
     throw new Error(`${problem}; require the version that you want to measure instead`);
   }

@@ -2,12 +2,11 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { isFile } from "../system/files.ts";
+import { isFile, readTextOrEmpty } from "../system/files.ts";
 import {
   listEmbeddedFiles,
   listMatchingFiles,
   listTrackedFiles,
-  readOptionalFile,
 } from "./checkout.ts";
 import { type EngineSource, FOLDER_ORIGIN, FROM_SOURCE, type Recipe } from "./recipe.ts";
 import { RUST_TOOLCHAIN } from "./tools.ts";
@@ -150,7 +149,7 @@ export function readCrateName(manifest: string): string | undefined {
 }
 
 function readManifest(dir: string): string {
-  return readOptionalFile(dir, "Cargo.toml").replace(/^\s*#.*/gm, "");
+  return readTextOrEmpty(path.join(dir, "Cargo.toml")).replace(/^\s*#.*/gm, "");
 }
 
 /** Throws why the folder cannot be built. */
@@ -164,7 +163,7 @@ export function listRustInputs(name: RustDriver, dir: string): string[] {
   // The loop also visits the folders that it adds.
   for (const root of roots) {
     const manifest = readManifest(root);
-    const config = readOptionalFile(root, ".cargo", "config.toml");
+    const config = readTextOrEmpty(path.join(root, ".cargo", "config.toml"));
     if (/^\[(?:patch|replace)\b/m.test(`${manifest}\n${config}`)) {
       const problem = `${root} patches a crate, which Cargo ignores in a dependency`;
       throw new Error(`${problem}; depend on the patched crate by its path instead`);

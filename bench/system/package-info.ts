@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
+import { readTextOrEmpty } from "./files.ts";
 
 const NAME = "ringbench";
 
@@ -15,24 +16,16 @@ interface PackageInfo {
 let cachedInfo: PackageInfo | undefined;
 
 function getPackageInfo(): PackageInfo {
-  if (cachedInfo !== undefined) return cachedInfo;
-  // The sources are one level deeper in the published package than in a repository.
-  for (let dir = import.meta.dirname; ; dir = path.dirname(dir)) {
-    const file = path.join(dir, "package.json");
-    if (fs.existsSync(file)) {
-      const { name, version } = JSON.parse(fs.readFileSync(file, "utf8")) as PackageJson;
-      if (name === NAME) {
-        cachedInfo = { dir, version: version ?? "0.0.0" };
-        return cachedInfo;
-      }
-    }
-    if (dir === path.dirname(dir)) return { dir: import.meta.dirname, version: "0.0.0" };
-  }
+  cachedInfo ??= findPackage(import.meta.dirname);
+  return cachedInfo;
 }
 
-interface PackageJson {
-  readonly name?: string;
-  readonly version?: string;
+/** The sources are one level deeper in the published package than in a repository. */
+function findPackage(dir: string): PackageInfo {
+  const { name, version } = JSON.parse(readTextOrEmpty(path.join(dir, "package.json")) || "{}");
+  if (name === NAME) return { dir, version };
+  if (dir === path.dirname(dir)) return { dir: import.meta.dirname, version: "0.0.0" };
+  return findPackage(path.dirname(dir));
 }
 
 /**
