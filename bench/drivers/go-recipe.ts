@@ -3,11 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { readTextOrEmpty } from "../system/files.ts";
-import {
-  listEmbeddedFiles,
-  listMatchingFiles,
-  listTrackedFiles,
-} from "./checkout.ts";
+import { listEmbeddedFiles, listMatchingFiles, listTrackedFiles } from "./checkout.ts";
 import { type EngineSource, FOLDER_ORIGIN, FROM_SOURCE, type Recipe } from "./recipe.ts";
 import type { Workspace } from "./workspace.ts";
 

@@ -3,11 +3,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { isFile, readTextOrEmpty } from "../system/files.ts";
-import {
-  listEmbeddedFiles,
-  listMatchingFiles,
-  listTrackedFiles,
-} from "./checkout.ts";
+import { listEmbeddedFiles, listMatchingFiles, listTrackedFiles } from "./checkout.ts";
 import { type EngineSource, FOLDER_ORIGIN, FROM_SOURCE, type Recipe } from "./recipe.ts";
 import { RUST_TOOLCHAIN } from "./tools.ts";
 import type { Workspace } from "./workspace.ts";

@@ -1,11 +1,11 @@
 // The run target for a simulated cluster, which runs in virtual time with modelled message
 // latencies.
 
-import { keepsSiblings } from "../../cluster/keyspace.ts";
 import { crc32 } from "node:zlib";
 import { scaleTimeouts } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
+import { keepsSiblings } from "../../cluster/keyspace.ts";
 import { ClusterNode } from "../../cluster/node.ts";
 import type { Ring } from "../../cluster/ring/ring.ts";
 import { createSimulatedClientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";

@@ -76,10 +76,7 @@ async function printReplicas(context: CliContext, key: string, flags: RequestFla
   const target = new AdminTarget(context, flags);
   const runtime = createClientRuntime(`client-${process.pid}`, context);
   const options = { ...readClientCredentials(flags), key, keyspace: flags.keyspace };
-  const report = await inspectKey(
-    runtime,
-    { ...options, addresses: target.listAddresses() },
-  );
+  const report = await inspectKey(runtime, { ...options, addresses: target.listAddresses() });
   if (flags.json) context.out(`${JSON.stringify(report satisfies KeyReplicasDocument)}\n`);
   else printLines(context, formatReplicaTable(report, getOutputWidth(context)));
   if (report.exists) return Exit.ok;

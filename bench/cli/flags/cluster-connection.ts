@@ -18,5 +18,9 @@ export function connectToCluster(
 ): Promise<Connection> {
   const runtime = createClientRuntime(`client-${process.pid}`, context);
   const addresses = readClusterAddresses(flags);
-  return connect(runtime, { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) });
+  return connect(runtime, {
+    addresses,
+    ...readClientCredentials(flags),
+    ...(onPeer && { onPeer }),
+  });
 }

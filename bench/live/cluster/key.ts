@@ -18,10 +18,7 @@ import { ABSENT, formatPercent } from "../../../reports/format.ts";
 import { html, type Markup } from "../../../reports/page/html/markup.ts";
 import { renderTable } from "../../../reports/page/html/table.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
-import {
-  createClientRuntime,
-  type RealRuntimeDeps,
-} from "../../stores/cluster/real-runtime.ts";
+import { createClientRuntime, type RealRuntimeDeps } from "../../stores/cluster/real-runtime.ts";
 import { renderKeyMark } from "./ring.ts";
 import type { ClusterView } from "./view.ts";
 
@@ -64,10 +61,13 @@ export async function renderKeyLookup(
   const addresses = view.nodes.flatMap(({ address }) => (address ? `${cluster}@${address}` : []));
   const runtime = createClientRuntime(`page-${process.pid}-${++lookupCount}`, deps);
   try {
-    const report = await inspectKey(
-      runtime,
-      { addresses, key, keyspace: keyspace.name, omitsValues: true, ...(token && { token }) },
-    );
+    const report = await inspectKey(runtime, {
+      addresses,
+      key,
+      keyspace: keyspace.name,
+      omitsValues: true,
+      ...(token && { token }),
+    });
     const nodes = report.replicas.map(({ node }) => node);
     const mark = renderKeyMark(view, report.position * RING_POSITIONS, nodes);
     return { mark, replicas: renderReport(report) };

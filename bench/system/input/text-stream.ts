@@ -41,7 +41,7 @@ export class TextStream {
     const first = rest.next().value;
     if (first === undefined) return;
     const compression = detectCompression(first);
-    const chunks = [[first], rest].values().flatMap((part) => part);
+    const chunks = Iterator.concat([first], rest);
     if (compression === undefined) yield* chunks;
     else this.archiveEnd = yield* decompress(compression, chunks);
   }

@@ -70,7 +70,10 @@ function findV1Layout(): CgroupLayout | undefined {
  * Returns the path of this process's cgroup for a v1 controller, or its v2 cgroup if `controller`
  * is "".
  */
-export function readOwnGroup(controller: string, groups = readTextOrEmpty("/proc/self/cgroup")): string | undefined {
+export function readOwnGroup(
+  controller: string,
+  groups = readTextOrEmpty("/proc/self/cgroup"),
+): string | undefined {
   for (const line of groups.split("\n")) {
     const [, controllers, group] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (controllers === undefined || group === undefined) continue;

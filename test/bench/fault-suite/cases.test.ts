@@ -38,7 +38,7 @@ function prepareCases(
 ): Promise<FaultCases> {
   const dir = fs.mkdtempSync(path.join(root, "case-"));
   const record = () => expect.fail("the built-in engines must not need a system call recording");
-  return FaultCases.prepare({ module, durability, settings: {}, dir, record }, seed);
+  return FaultCases.prepare({ module, durability, settings: {}, dir, record, seed: seed });
 }
 
 /**

@@ -33,7 +33,7 @@ const CLONE = path.join(import.meta.dirname, "../../..");
 
 /** Returns the hash that a copy of the module finds if it lies in `dir`. */
 function getHashFrom(dir: string): string {
-  for (const name of ["source-hash.ts", "package-info.ts"]) {
+  for (const name of ["source-hash.ts", "package-info.ts", "files.ts"]) {
     fs.cpSync(path.join(CLONE, "bench/system", name), path.join(dir, name));
   }
   const args = ["--print", 'require("./source-hash.ts").getSourceHash()'];

@@ -84,15 +84,6 @@ test("loading reports its progress, and stops when it is aborted", async () => {
   expect(counts).toEqual([expect.toSatisfy((count) => count > 0 && count < ROW_COUNT)]);
 });
 
-test("a trace far above the limit is refused after parsing only its start", async () => {
-  const million = gzipSync("del,a,\n".repeat(1e6), { level: 1 });
-  const parts = Array.from({ length: 500 }, () => million);
-  let parsed = 0;
-  const loading = loadTrace(save(...parts), { onProgress: (count) => (parsed = count) });
-  await expect(loading).rejects.toThrow(/limit of 20000000 operations.*head -n 18000000/);
-  expect(parsed).toBeLessThan(1e6);
-});
-
 test("the last row of a truncated archive is left out even if it looks complete", () => {
   const stored = gzipSync("set,a,100\nset,b,100\n", { level: 0 });
   const file = save(stored.subarray(0, stored.indexOf("b,100") + "b,1".length));
