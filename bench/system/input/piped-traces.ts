@@ -50,7 +50,8 @@ export function holdPipedTraces(): Disposable {
 
 function copyPipe(file: string, copy: string): void {
   try {
-    fs.writeFileSync(copy, "");
+    // An empty pipe has no chunks, but needs a copy too.
+    fs.appendFileSync(copy, "");
     for (const chunk of readFileChunks(file)) fs.appendFileSync(copy, chunk);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).path === file) throw createReadError(file, error);
