@@ -50,11 +50,8 @@ export interface SeedPlan {
   readonly durability?: Durability;
 }
 
-/** A deliberate bug, which is enabled to prove that a checker detects it. */
-export interface PlantedBug {
-  readonly name: string;
-  readonly description: string;
-}
+/** The descriptions of deliberate bugs, by name. A bug proves that a checker detects it. */
+export type PlantedBugs = Readonly<Record<string, string>>;
 
 /** The fault limits within which a scenario's guarantees hold. Numbers are maxima (envelope.ts). */
 export interface Envelope {
@@ -71,7 +68,7 @@ export interface ScenarioMetrics {
 export interface Scenario {
   readonly name: string;
   readonly description: string;
-  readonly bugs: readonly PlantedBug[];
+  readonly bugs: PlantedBugs;
   /** Printed with every result, and checked for every plan. */
   readonly envelope: Envelope;
   /** After this long without faults, all replicas are equal. Default: nothing is repaired. */

@@ -231,8 +231,8 @@ function parseSeeds(
 
 function parsePlantedBug(scenario: Scenario, name: string | undefined): string | undefined {
   if (name === undefined) return undefined;
-  const names = scenario.bugs.map((bug) => bug.name);
-  const others = SCENARIOS.filter(({ bugs }) => bugs.some((bug) => bug.name === name));
+  const names = Object.keys(scenario.bugs);
+  const others = SCENARIOS.filter(({ bugs }) => Object.hasOwn(bugs, name));
   if (names.includes(name) || others.length === 0) return parseChoice("--plant", name, names);
   const all = others.map((other) => other.name).join(" or ");
   const message =
@@ -274,7 +274,7 @@ function parsePlanSubset(
 
 function formatScenario({ name, description, bugs }: Scenario): string {
   const lines = [`  ${name}: ${description}`];
-  for (const bug of bugs) lines.push(`    --plant ${bug.name}: ${bug.description}`);
+  for (const [bug, effect] of Object.entries(bugs)) lines.push(`    --plant ${bug}: ${effect}`);
   return lines.join("\n");
 }
 

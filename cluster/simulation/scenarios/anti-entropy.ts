@@ -132,10 +132,10 @@ function collectCounts({ catchUps, world, auditMs }: ClusterRun) {
 export const antiEntropy = createClusterScenario({
   name: "anti-entropy",
   description: "replicas that missed writes converge without read repair or hints",
-  bugs: [
-    { name: "entropy-omits-deletes", description: "anti-entropy does not compare tombstones" },
-    { name: "journal-keys-unread", description: "a killed node does not reread its latest keys" },
-  ],
+  bugs: {
+    "entropy-omits-deletes": "anti-entropy does not compare tombstones",
+    "journal-keys-unread": "a killed node does not reread its latest keys",
+  },
   // The coverage labels of a comparison that repaired a difference, and of a recovered index.
   marks: ["a comparison repaired replicas", "an index survived a kill"],
   // The fault limits within which the guarantees hold.

@@ -299,27 +299,15 @@ class MachinePool implements ClusterExtension {
 export const autoscale = createClusterScenario({
   name: "autoscale",
   description: "a day of traffic on a cluster that adds and removes nodes automatically",
-  bugs: [
-    {
-      name: "autoscale-no-hysteresis",
-      description:
-        "the autoscaler reacts to any deviation from the target load, without a cool-down",
-    },
-    { name: "autoscale-ignores-minimum", description: "the ring may shrink to one node" },
-    {
-      name: "autoscale-ends-at-once",
-      description: "the autoscaler stops nodes before other nodes hold their data",
-    },
-    {
-      name: "autoscale-sees-itself",
-      description: "the autoscaler considers only the load of the node that it runs on",
-    },
-    {
-      name: "two-scalers-act",
-      description:
-        "several nodes make scaling decisions, and change the ring without a compare-and-set",
-    },
-  ],
+  bugs: {
+    "autoscale-no-hysteresis":
+      "the autoscaler reacts to any deviation from the target load, without a cool-down",
+    "autoscale-ignores-minimum": "the ring may shrink to one node",
+    "autoscale-ends-at-once": "the autoscaler stops nodes before other nodes hold their data",
+    "autoscale-sees-itself": "the autoscaler considers only the load of the node that it runs on",
+    "two-scalers-act":
+      "several nodes make scaling decisions, and change the ring without a compare-and-set",
+  },
   // The coverage label of a node that has received all keys of its new partitions.
   marks: ["a node has all that it takes over"],
   // The fault limits within which the guarantees hold.

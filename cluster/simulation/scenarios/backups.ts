@@ -140,21 +140,12 @@ async function run(plan: ClusterPlan, random: RandomStream, planted: string | un
 export const backupsScenario: Scenario = {
   name: "backups",
   description: "copies and snapshots are put back in any order; nothing is lost or resurrected",
-  bugs: [
-    { name: "engine-files-unchecked", description: "a node trusts older files of its engine" },
-    {
-      name: "ancestry-withheld",
-      description: "nodes do not tell each other of replaced stores and of restores",
-    },
-    {
-      name: "older-store-salvaged",
-      description: "a rebuild reads an older store although a complete replica exists",
-    },
-    {
-      name: "snapshot-unprepared",
-      description: "a node hands over hinted writes while a snapshot is being taken",
-    },
-  ],
+  bugs: {
+    "engine-files-unchecked": "a node trusts older files of its engine",
+    "ancestry-withheld": "nodes do not tell each other of replaced stores and of restores",
+    "older-store-salvaged": "a rebuild reads an older store although a complete replica exists",
+    "snapshot-unprepared": "a node hands over hinted writes while a snapshot is being taken",
+  },
   marks: [
     "an engine had older files than its stamp",
     "a node returned from before a restore of the cluster",

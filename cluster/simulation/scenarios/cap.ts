@@ -258,14 +258,11 @@ export const cap = createComparisonScenario({
   name: "cap",
   description:
     "a network partition under strict and sloppy quorums: availability versus consistency",
-  bugs: [
-    {
-      name: "context-ignored",
-      description: "a write does not replace the versions that its client read",
-    },
-    { name: "digest-as-data", description: "a digest is treated as if it contained the versions" },
-    { name: "read-first-answer", description: "a read returns the response of a single replica" },
-  ],
+  bugs: {
+    "context-ignored": "a write does not replace the versions that its client read",
+    "digest-as-data": "a digest is treated as if it contained the versions",
+    "read-first-answer": "a read returns the response of a single replica",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: 3, diskLosses: 0, membershipChanges: 0 },
   draw,

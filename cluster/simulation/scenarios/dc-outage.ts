@@ -371,11 +371,11 @@ function collectCounts(
 export const dcOutage = createComparisonScenario({
   name: "dc-outage",
   description: "a data centre fails and returns: which levels keep working, and the catch-up time",
-  bugs: [
-    { name: "each-quorum-by-sum", description: "EACH_QUORUM counts nodes of any data centre" },
-    { name: "refused-is-written", description: "a refused write is stored anyway" },
-    { name: "return-unnoticed", description: "replicas are not compared when a node returns" },
-  ],
+  bugs: {
+    "each-quorum-by-sum": "EACH_QUORUM counts nodes of any data centre",
+    "refused-is-written": "a refused write is stored anyway",
+    "return-unnoticed": "replicas are not compared when a node returns",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: REPLICAS, diskLosses: 0, membershipChanges: 0 },
   draw,

@@ -21,82 +21,40 @@ import {
   planClusterRing,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
-import type { PlannedOperation, PlantedBug } from "../scenario.ts";
+import type { PlannedOperation, PlantedBugs } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
-const BUGS: readonly PlantedBug[] = [
-  { name: "ack-after-one", description: "a write is acknowledged when one replica has it" },
-  {
-    name: "ack-before-durable",
-    description: "a replica acknowledges a write before it is on disk",
-  },
-  {
-    name: "always-not-done",
-    description: "every failed write is reported as definitely not applied",
-  },
-  {
-    name: "context-ignored",
-    description: "a write does not replace the versions that its client read",
-  },
-  {
-    name: "digest-as-data",
-    description: "matching digests complete a read, although no replica sent the versions",
-  },
-  { name: "each-quorum-by-sum", description: "EACH_QUORUM counts nodes of any data centre" },
-  {
-    name: "failure-is-done",
-    description: "a replica that could not store a write acknowledges it",
-  },
-  {
-    name: "fresh-request-id",
-    description: "a second coordinator retries a write with a new request id",
-  },
-  { name: "hint-removed-early", description: "a hint is deleted before its target has the write" },
-  {
-    name: "hints-count",
-    description: "a hint for an unresponsive replica counts as its acknowledgement",
-  },
-  { name: "hints-forgotten", description: "a restarted node does not load its hints" },
-  {
-    name: "local-anywhere",
-    description: "LOCAL_ONE and LOCAL_QUORUM count nodes of any data centre",
-  },
-  {
-    name: "merge-overwrites",
-    description: "a repair overwrites the stored versions even if they are newer",
-  },
-  { name: "mint-twice", description: "a duplicated message becomes two writes" },
-  {
-    name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses counters",
-  },
-  { name: "no-hints", description: "a fallback node stores no hint for the primary" },
-  {
-    name: "pending-not-added",
-    description: "a pending replica is counted towards the quorum",
-  },
-  { name: "read-first-answer", description: "a read returns the response of a single replica" },
-  { name: "read-one-less", description: "a read waits for one replica too few" },
-  { name: "repair-not-blocking", description: "a read does not wait for its blocking repair" },
-  {
-    name: "scan-beyond-parts",
-    description: "a scan page extends beyond the range that a node's response covers",
-  },
-  {
-    name: "scan-first-set",
-    description:
-      "a scan returns one replica's versions of each key instead of merging all responses",
-  },
-  { name: "scan-part-short", description: "a scan request to a node covers one vnode too few" },
-  {
-    name: "scan-repeats-a-key",
-    description: "a scan page repeats the last key of the previous page",
-  },
-  { name: "scan-skips-a-key", description: "a scan page begins one key too late" },
-  { name: "stand-ins-in-strict", description: "fallback nodes count under strict quorums" },
-  { name: "tombstones-dropped", description: "a replica ignores deletes that other replicas send" },
-  { name: "wall-clock", description: "last-write-wins uses only the wall clock" },
-];
+const BUGS: PlantedBugs = {
+  "ack-after-one": "a write is acknowledged when one replica has it",
+  "ack-before-durable": "a replica acknowledges a write before it is on disk",
+  "always-not-done": "every failed write is reported as definitely not applied",
+  "context-ignored": "a write does not replace the versions that its client read",
+  "digest-as-data": "matching digests complete a read, although no replica sent the versions",
+  "each-quorum-by-sum": "EACH_QUORUM counts nodes of any data centre",
+  "failure-is-done": "a replica that could not store a write acknowledges it",
+  "fresh-request-id": "a second coordinator retries a write with a new request id",
+  "hint-removed-early": "a hint is deleted before its target has the write",
+  "hints-count": "a hint for an unresponsive replica counts as its acknowledgement",
+  "hints-forgotten": "a restarted node does not load its hints",
+  "local-anywhere": "LOCAL_ONE and LOCAL_QUORUM count nodes of any data centre",
+  "merge-overwrites": "a repair overwrites the stored versions even if they are newer",
+  "mint-twice": "a duplicated message becomes two writes",
+  "no-epochs": "a replica that lost its data keeps its actor id, and reuses counters",
+  "no-hints": "a fallback node stores no hint for the primary",
+  "pending-not-added": "a pending replica is counted towards the quorum",
+  "read-first-answer": "a read returns the response of a single replica",
+  "read-one-less": "a read waits for one replica too few",
+  "repair-not-blocking": "a read does not wait for its blocking repair",
+  "scan-beyond-parts": "a scan page extends beyond the range that a node's response covers",
+  "scan-first-set":
+    "a scan returns one replica's versions of each key instead of merging all responses",
+  "scan-part-short": "a scan request to a node covers one vnode too few",
+  "scan-repeats-a-key": "a scan page repeats the last key of the previous page",
+  "scan-skips-a-key": "a scan page begins one key too late",
+  "stand-ins-in-strict": "fallback nodes count under strict quorums",
+  "tombstones-dropped": "a replica ignores deletes that other replicas send",
+  "wall-clock": "last-write-wins uses only the wall clock",
+};
 
 /**
  * Code paths that at least one of 200 seeds must reach. Each string is the fixed label of a

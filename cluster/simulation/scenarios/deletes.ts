@@ -308,27 +308,16 @@ function collectCounts({ world, final }: ClusterRun): Record<string, number> {
 export const deletes = createClusterScenario({
   name: "deletes",
   description: "deleted keys stay deleted, and tombstones are purged once all nodes agree",
-  bugs: [
-    { name: "reap-after-time", description: "tombstones are purged after a fixed time" },
-    { name: "reap-asks-replicas-alone", description: "the reaper does not query fallback nodes" },
-    {
-      name: "reap-asks-who-is-up",
-      description: "the reaper does not wait for nodes that are down",
-    },
-    { name: "reap-at-once", description: "the reaper does not wait for messages in flight" },
-    {
-      name: "reap-whatever-is-there",
-      description: "the reaper also purges writes made after the nodes confirmed the tombstone",
-    },
-    {
-      name: "old-members-keep-all",
-      description: "a node that rejoins the ring keeps its old data",
-    },
-    {
-      name: "give-back-unasked",
-      description: "a node drops versions without checking that their owners have them",
-    },
-  ],
+  bugs: {
+    "reap-after-time": "tombstones are purged after a fixed time",
+    "reap-asks-replicas-alone": "the reaper does not query fallback nodes",
+    "reap-asks-who-is-up": "the reaper does not wait for nodes that are down",
+    "reap-at-once": "the reaper does not wait for messages in flight",
+    "reap-whatever-is-there":
+      "the reaper also purges writes made after the nodes confirmed the tombstone",
+    "old-members-keep-all": "a node that rejoins the ring keeps its old data",
+    "give-back-unasked": "a node drops versions without checking that their owners have them",
+  },
   // The coverage label of a completed ring change.
   marks: ["a change of the ring came to its end"],
   // The settings and fault limits within which the checked guarantees hold.

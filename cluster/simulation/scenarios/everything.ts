@@ -156,13 +156,10 @@ function listIds(nodes: readonly RingNode[]): NodeId[] {
 export const everything = createClusterScenario({
   name: "everything",
   description: "the ring changes during disk losses, power losses, partitions and clock jumps",
-  bugs: [
-    { name: "transfer-from-none", description: "a node takes over a partition without its keys" },
-    {
-      name: "ack-before-durable",
-      description: "a replica acknowledges a write before it is on disk",
-    },
-  ],
+  bugs: {
+    "transfer-from-none": "a node takes over a partition without its keys",
+    "ack-before-durable": "a replica acknowledges a write before it is on disk",
+  },
   // The coverage labels of a completed ring change and a completed partition transfer.
   marks: ["a change of the ring came to its end", "a node has all that it takes over"],
   // The settings and fault limits within which the checked guarantees hold.

@@ -230,11 +230,11 @@ function computeMetrics(counts: Counts): ScenarioMetrics {
 export const gossip1000: Scenario = {
   name: "gossip-1000",
   description: "1,000 members: the cost of membership and the speed of gossip",
-  bugs: [
-    { name: "order-kept", description: "all members probe in the same order, newcomers last" },
-    { name: "rumours-once", description: "an update is sent to one member only" },
-    { name: "suspicion-stays", description: "a suspicion never times out" },
-  ],
+  bugs: {
+    "order-kept": "all members probe in the same order, newcomers last",
+    "rumours-once": "an update is sent to one member only",
+    "suspicion-stays": "a suspicion never times out",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
   draw,

@@ -332,31 +332,18 @@ export const hintsScenario = createClusterScenario({
   name: "hints",
   description:
     "nodes are down for a long time, while other nodes store hints for them and deliver them later",
-  bugs: [
-    {
-      name: "copy-given-up-early",
-      description: "a fallback node deletes its copy of a key although a newer write has arrived",
-    },
-    {
-      name: "hint-expired-alone",
-      description: "a hint expires without its versions being sent to the key's other replicas",
-    },
-    {
-      name: "hint-refusal-is-done",
-      description: "a node that cannot store a hint acknowledges it anyway",
-    },
-    {
-      name: "hint-removed-early",
-      description: "a hint is deleted before its target has the write",
-    },
-    { name: "hints-forgotten", description: "a restarted node does not load its hints" },
-    { name: "hints-unbounded", description: "the limits on hints are ignored" },
-    {
-      name: "hints-expire-early",
-      description: "hints expire after half of their configured lifetime",
-    },
-    { name: "no-hints", description: "a fallback node stores no hint for the primary" },
-  ],
+  bugs: {
+    "copy-given-up-early":
+      "a fallback node deletes its copy of a key although a newer write has arrived",
+    "hint-expired-alone":
+      "a hint expires without its versions being sent to the key's other replicas",
+    "hint-refusal-is-done": "a node that cannot store a hint acknowledges it anyway",
+    "hint-removed-early": "a hint is deleted before its target has the write",
+    "hints-forgotten": "a restarted node does not load its hints",
+    "hints-unbounded": "the limits on hints are ignored",
+    "hints-expire-early": "hints expire after half of their configured lifetime",
+    "no-hints": "a fallback node stores no hint for the primary",
+  },
   // Labels passed to `probes.mark`; the result reports how often each was reached. A hint is
   // "handed back" when it is delivered, and a copy is "given up" when the fallback node then
   // deletes it. A node "stood in" when it acted as a fallback node.

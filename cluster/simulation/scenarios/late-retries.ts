@@ -119,16 +119,10 @@ function drawClientFaults(
 export const lateRetries = createClusterScenario({
   name: "late-retries",
   description: "a retried write stays overwritten or deleted, however late its attempts meet",
-  bugs: [
-    {
-      name: "retries-forgotten",
-      description: "a replica retains only the request ids of its last writes",
-    },
-    {
-      name: "retries-expire",
-      description: "a replica forgets request ids after a fixed time, even if a member is down",
-    },
-  ],
+  bugs: {
+    "retries-forgotten": "a replica retains only the request ids of its last writes",
+    "retries-expire": "a replica forgets request ids after a fixed time, even if a member is down",
+  },
   marks: ["a retry met its own write", "retries were settled"],
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { machinesDownAtOnce: 2, diskLosses: 0, membershipChanges: 0 },

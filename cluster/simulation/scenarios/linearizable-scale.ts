@@ -115,26 +115,15 @@ function drawMemberships(random: RandomStream, ids: readonly NodeId[]): NodeId[]
 export const linearizableScale = createClusterScenario({
   name: "linearizable-scale",
   description: "linearizable registers whose voters are replaced, during crashes and a disk loss",
-  bugs: [
-    {
-      name: "consensus-one-majority",
-      description: "during a ring change, a majority of only the old or the new voters is accepted",
-    },
-    {
-      name: "consensus-next-alone",
-      description:
-        "the new voters decide without the old ones from the first step of a ring change",
-    },
-    {
-      name: "consensus-unread-keys",
-      description:
-        "the new voters decide without the old ones before the existing keys were copied to them",
-    },
-    {
-      name: "former-voters-vote",
-      description: "former voters keep voting according to the old ring",
-    },
-  ],
+  bugs: {
+    "consensus-one-majority":
+      "during a ring change, a majority of only the old or the new voters is accepted",
+    "consensus-next-alone":
+      "the new voters decide without the old ones from the first step of a ring change",
+    "consensus-unread-keys":
+      "the new voters decide without the old ones before the existing keys were copied to them",
+    "former-voters-vote": "former voters keep voting according to the old ring",
+  },
   // Labels passed to `probes.mark`. They count completed ring changes, records that a former voter
   // deleted, and completed handovers of a node's keys to the new voters.
   marks: [

@@ -304,27 +304,15 @@ export function computeRegisterMetrics(counts: Counts): ScenarioMetrics {
 export const linearizable = createClusterScenario({
   name: "linearizable",
   description: "compare-and-set registers replicated by consensus, during crashes and a disk loss",
-  bugs: [
-    {
-      name: "consensus-amnesia-votes",
-      description: "a voter that lost its disk votes again immediately",
-    },
-    {
-      name: "consensus-does-doubtful",
-      description: "an operation that may already have been applied is applied again",
-    },
-    { name: "consensus-early-answer", description: "a voter responds before its vote is on disk" },
-    { name: "consensus-minority", description: "one vote fewer than a majority is accepted" },
-    {
-      name: "consensus-no-promise",
-      description: "a voter forgets the ballots that it has promised",
-    },
-    { name: "consensus-retry-twice", description: "a retried operation is applied twice" },
-    {
-      name: "consensus-stale-get",
-      description: "a get returns the newest value among a minority of voters",
-    },
-  ],
+  bugs: {
+    "consensus-amnesia-votes": "a voter that lost its disk votes again immediately",
+    "consensus-does-doubtful": "an operation that may already have been applied is applied again",
+    "consensus-early-answer": "a voter responds before its vote is on disk",
+    "consensus-minority": "one vote fewer than a majority is accepted",
+    "consensus-no-promise": "a voter forgets the ballots that it has promised",
+    "consensus-retry-twice": "a retried operation is applied twice",
+    "consensus-stale-get": "a get returns the newest value among a minority of voters",
+  },
   // Labels passed to `probes.mark`. They count requests that fail because the outcome of an earlier
   // attempt may have been evicted, and attempts that arrive after their client has closed the
   // request.

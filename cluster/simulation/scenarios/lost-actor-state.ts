@@ -134,16 +134,13 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
 export const lostActorState = createClusterScenario({
   name: "lost-actor-state",
   description: "siblings with dotted version vectors, on replicas that lose their counters",
-  bugs: [
-    { name: "empty-read", description: "a read returns nothing" },
-    { name: "fresh-request-id", description: "a client retries under a new request id" },
-    {
-      name: "no-epochs",
-      description: "a replica that lost its data keeps its actor id, and reuses counter values",
-    },
-    { name: "r-one", description: "a read queries only one replica" },
-    { name: "w-one", description: "a write is acknowledged after only one replica has stored it" },
-  ],
+  bugs: {
+    "empty-read": "a read returns nothing",
+    "fresh-request-id": "a client retries under a new request id",
+    "no-epochs": "a replica that lost its data keeps its actor id, and reuses counter values",
+    "r-one": "a read queries only one replica",
+    "w-one": "a write is acknowledged after only one replica has stored it",
+  },
   // Maps the names above to the names of the same planted bugs in the cluster code.
   bugAliases: {
     "empty-read": "reads-answered-empty",

@@ -121,20 +121,12 @@ function computeMetrics(counts: Counts): ScenarioMetrics {
 export const lostUpdates = createComparisonScenario({
   name: "lost-updates",
   description: "counts lost updates for the same writes with last-write-wins and with siblings",
-  bugs: [
-    {
-      name: "context-ignored",
-      description: "a write does not replace the versions that its client had read",
-    },
-    {
-      name: "merge-overwrites",
-      description: "a replica overwrites its versions with received ones instead of merging them",
-    },
-    {
-      name: "fresh-request-id",
-      description: "a coordinator assigns a new request id to a write",
-    },
-  ],
+  bugs: {
+    "context-ignored": "a write does not replace the versions that its client had read",
+    "merge-overwrites":
+      "a replica overwrites its versions with received ones instead of merging them",
+    "fresh-request-id": "a coordinator assigns a new request id to a write",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,

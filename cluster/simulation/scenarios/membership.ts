@@ -21,7 +21,7 @@ import {
   type MemberPlan,
 } from "../membership/plan.ts";
 import { buildSeedOutcome, type Counts, type SeedOutcome } from "../outcome.ts";
-import type { PlantedBug, Scenario, ScenarioMetrics, SeedPlan } from "../scenario.ts";
+import type { PlantedBugs, Scenario, ScenarioMetrics, SeedPlan } from "../scenario.ts";
 import { STORE_DURABILITY } from "../world/stores.ts";
 import { World } from "../world/world.ts";
 
@@ -29,32 +29,20 @@ const CHECK_INTERVAL_MS = 1000;
 /** The clock offset of a foreign node whose clock is too far ahead for it to be admitted. */
 const FOREIGN_CLOCK_OFFSET_MS = 600_000;
 
-const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
-  { name: "dead-forgotten", description: "dead members are never probed again" },
-  {
-    name: "dead-wins",
-    description: "a report of a member's death is accepted even with an old incarnation number",
-  },
-  { name: "foreign-taken", description: "messages from another cluster are accepted" },
-  { name: "incarnation-anew", description: "a restarted process starts again at incarnation 1" },
-  { name: "left-as-dead", description: "a member that left is treated as dead" },
-  {
-    name: "meta-unraised",
-    description: "a member changes its metadata without raising its incarnation number",
-  },
-  { name: "no-refutation", description: "a suspected member does not refute the suspicion" },
-  {
-    name: "push-pull-kills",
-    description:
-      "a member listed as dead in a push-pull exchange is marked dead instead of suspect",
-  },
-  {
-    name: "stale-ignored",
-    description: "a member that announces an outdated incarnation number is not corrected",
-  },
-  { name: "stall-uncounted", description: "a process does not detect its own stalls" },
-  { name: "suspicion-stays", description: "a suspicion never times out" },
-];
+const MEMBERSHIP_BUGS: PlantedBugs = {
+  "dead-forgotten": "dead members are never probed again",
+  "dead-wins": "a report of a member's death is accepted even with an old incarnation number",
+  "foreign-taken": "messages from another cluster are accepted",
+  "incarnation-anew": "a restarted process starts again at incarnation 1",
+  "left-as-dead": "a member that left is treated as dead",
+  "meta-unraised": "a member changes its metadata without raising its incarnation number",
+  "no-refutation": "a suspected member does not refute the suspicion",
+  "push-pull-kills":
+    "a member listed as dead in a push-pull exchange is marked dead instead of suspect",
+  "stale-ignored": "a member that announces an outdated incarnation number is not corrected",
+  "stall-uncounted": "a process does not detect its own stalls",
+  "suspicion-stays": "a suspicion never times out",
+};
 
 async function run(
   plan: SeedPlan,

@@ -168,17 +168,11 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
 export const plainQuorum = createClusterScenario({
   name: "plain-quorum",
   description: "strict quorums without read repair: regular, but not linearizable",
-  bugs: [
-    {
-      name: "ack-after-one",
-      description: "a write is acknowledged after only one replica has stored it",
-    },
-    {
-      name: "digest-as-data",
-      description: "a digest response is treated as if it contained the versions",
-    },
-    { name: "read-first-answer", description: "a read returns the response of a single replica" },
-  ],
+  bugs: {
+    "ack-after-one": "a write is acknowledged after only one replica has stored it",
+    "digest-as-data": "a digest response is treated as if it contained the versions",
+    "read-first-answer": "a read returns the response of a single replica",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: SCRIPT_NODES, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,

@@ -65,16 +65,13 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
 export const registerScenario = createClusterScenario({
   name: "register",
   description: "one linearizable register per key, with majority quorums, on 3 to 9 nodes",
-  bugs: [
-    {
-      name: "ack-before-sync",
-      description: "a replica acknowledges a write before it is on disk",
-    },
-    { name: "no-write-back", description: "a read does not write its result back to a majority" },
-    { name: "small-quorum", description: "half of the replicas count as a majority" },
-    { name: "silent-read", description: "the response to a completed read is never sent" },
-    { name: "blind-store", description: "a replica replaces a newer value with an older one" },
-  ],
+  bugs: {
+    "ack-before-sync": "a replica acknowledges a write before it is on disk",
+    "no-write-back": "a read does not write its result back to a majority",
+    "small-quorum": "half of the replicas count as a majority",
+    "silent-read": "the response to a completed read is never sent",
+    "blind-store": "a replica replaces a newer value with an older one",
+  },
   // Maps the names above to the names of the same planted bugs in the cluster code.
   bugAliases: {
     "ack-before-sync": "consensus-early-answer",

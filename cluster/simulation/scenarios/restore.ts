@@ -152,9 +152,9 @@ export function countRestores(world: World): Record<string, number> {
 export const restoreScenario = createClusterScenario({
   name: "restore",
   description: "a node is restored from an old copy of its disk; nothing is lost or resurrected",
-  bugs: [
-    { name: "rollback-unnoticed", description: "a restored node ignores what its peers have seen" },
-  ],
+  bugs: {
+    "rollback-unnoticed": "a restored node ignores what its peers have seen",
+  },
   marks: ["a rollback was detected at the start", "a rollback was detected late"],
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { restoresUntilWhole: "one replica of a key", diskLosses: 0, membershipChanges: 0 },

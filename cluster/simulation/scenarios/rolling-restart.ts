@@ -169,16 +169,10 @@ function collectCounts({ history, catchUps, world, auditMs }: ClusterRun) {
 export const rollingRestart = createComparisonScenario({
   name: "rolling-restart",
   description: "all nodes restart one after the other under load, and no request fails",
-  bugs: [
-    {
-      name: "stop-undrained",
-      description: "a node shuts down without announcing it, and drops its in-flight requests",
-    },
-    {
-      name: "clean-stop-forgotten",
-      description: "a node starts a new actor epoch after a clean shutdown",
-    },
-  ],
+  bugs: {
+    "stop-undrained": "a node shuts down without announcing it, and drops its in-flight requests",
+    "clean-stop-forgotten": "a node starts a new actor epoch after a clean shutdown",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: REPLICAS, diskLosses: 0, machinesDownAtOnce: 1 },
   draw,

@@ -36,7 +36,7 @@ import {
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { Scenario, ScenarioMetrics } from "../scenario.ts";
+import type { PlantedBugs, Scenario, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -60,21 +60,12 @@ const PARTITION_MS = 1500;
 /** The times at which ring changes are requested, as fractions of the run. */
 const CHANGE_TIME_FRACTIONS: readonly number[] = [0.1, 0.35, 0.6];
 
-const BUGS: Scenario["bugs"] = [
-  {
-    name: "step-before-all-know",
-    description: "a step of a ring change ends before all members have learnt of it",
-  },
-  {
-    name: "transfer-from-none",
-    description: "a node takes over a partition without fetching its keys",
-  },
-  {
-    name: "transfer-without-the-dead",
-    description: "a transfer does not wait for a replica that is down",
-  },
-  { name: "transfer-not-resumed", description: "an interrupted transfer does not resume" },
-];
+const BUGS: PlantedBugs = {
+  "step-before-all-know": "a step of a ring change ends before all members have learnt of it",
+  "transfer-from-none": "a node takes over a partition without fetching its keys",
+  "transfer-without-the-dead": "a transfer does not wait for a replica that is down",
+  "transfer-not-resumed": "an interrupted transfer does not resume",
+};
 
 /** @param isScaleOut true if the first change adds nodes, false if it removes nodes */
 function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number): ClusterPlan {

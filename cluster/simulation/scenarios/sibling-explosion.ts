@@ -130,12 +130,9 @@ export const siblingExplosion = createComparisonScenario({
   name: "sibling-explosion",
   description:
     "two clients alternately write one key; compares the siblings under dvv, vector-clock and lww",
-  bugs: [
-    {
-      name: "context-ignored",
-      description: "a write does not replace the versions that its client had read",
-    },
-  ],
+  bugs: {
+    "context-ignored": "a write does not replace the versions that its client had read",
+  },
   // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,

@@ -36,7 +36,7 @@ import {
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { Scenario, ScenarioMetrics } from "../scenario.ts";
+import type { PlantedBugs, Scenario, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -71,26 +71,18 @@ const LOSS_FAULTS: Readonly<Record<Loss, CreateLossFaults>> = {
   ],
 };
 
-const BUGS: Scenario["bugs"] = [
-  {
-    name: "serves-while-rebuilding",
-    description: "a replica that is still missing keys serves reads",
-  },
-  { name: "rebuilt-from-one", description: "a rebuild ends after copying from a single replica" },
-  {
-    name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses counter values",
-  },
-];
+const BUGS: PlantedBugs = {
+  "serves-while-rebuilding": "a replica that is still missing keys serves reads",
+  "rebuilt-from-one": "a rebuild ends after copying from a single replica",
+  "no-epochs": "a replica that lost its data keeps its actor id, and reuses counter values",
+};
 
-const DAMAGE_BUGS: Scenario["bugs"] = [
-  {
-    name: "empty-store-is-whole",
-    description: "a node that quarantined its corrupt store serves reads from the new, empty store",
-  },
-  { name: "sound-keys-given-up", description: "intact keys are not salvaged from a corrupt store" },
-  { name: "damage-is-nothing", description: "a corrupt record is treated as absent" },
-];
+const DAMAGE_BUGS: PlantedBugs = {
+  "empty-store-is-whole":
+    "a node that quarantined its corrupt store serves reads from the new, empty store",
+  "sound-keys-given-up": "intact keys are not salvaged from a corrupt store",
+  "damage-is-nothing": "a corrupt record is treated as absent",
+};
 
 function createPlanGenerator(loss: Loss) {
   return (random: RandomStream, virtualMs: number): ClusterPlan => {
@@ -349,7 +341,7 @@ function createLossScenario(name: Loss, description: string): Scenario {
   return createClusterScenario({
     name,
     description,
-    bugs: name === "corruption" ? [...BUGS, ...DAMAGE_BUGS] : BUGS,
+    bugs: name === "corruption" ? { ...BUGS, ...DAMAGE_BUGS } : BUGS,
     // The settings and fault limits within which the checked guarantees hold.
     envelope: {
       machinesDownAtOnce: 2,

@@ -28,7 +28,7 @@ function createScenario(envelope: Scenario["envelope"]): Scenario {
   return {
     name: "empty",
     description: "",
-    bugs: [],
+    bugs: {},
     envelope,
     repairMs: 1000,
     holders: () => [

@@ -17,7 +17,7 @@ test("replicas converge within the time bound, and then transfer nothing more", 
   expect(marks["an index survived a kill"]).toBeGreaterThan(0);
 });
 
-test.each(antiEntropy.bugs)("the planted bug $name is caught", async ({ name: planted }) => {
+test.each(Object.keys(antiEntropy.bugs))("the planted bug %s is caught", async (planted) => {
   const options = { seeds: [1], minutes: 0.25, planted };
   const { violations } = await runScenario(antiEntropy, options);
   expect(violations.length).toBeGreaterThan(0);

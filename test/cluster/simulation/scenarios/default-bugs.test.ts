@@ -83,7 +83,7 @@ describe("planted bugs", () => {
   });
 
   test("all have a checker assigned", () => {
-    const bugs = defaultScenario.bugs.map(({ name }) => name);
+    const bugs = Object.keys(defaultScenario.bugs);
     expect(Object.keys(CHECKER_BY_BUG).sort()).toEqual([...bugs].sort());
     expect(bugs.length).toBeGreaterThanOrEqual(15);
   });

@@ -59,7 +59,7 @@ describe.skipIf(!isNightly)("the scenario gossip-1000 (nightly)", () => {
     console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));
   });
 
-  test.each(gossip1000.bugs)("catches the planted bug $name: $description", async ({ name }) => {
+  test.each(Object.keys(gossip1000.bugs))("catches the planted bug %s", async (name) => {
     const { violations } = await runScenario(gossip1000, {
       seeds: [1],
       minutes: 1,

@@ -66,7 +66,7 @@ type Counts = Readonly<Record<string, number>>;
 
 describe("planted bugs", () => {
   test("all have a known seed", () => {
-    const names = hintsScenario.bugs.map(({ name }) => name);
+    const names = Object.keys(hintsScenario.bugs);
     expect(Object.keys(KNOWN_SEEDS).sort()).toEqual([...names].sort());
   });
 

@@ -97,7 +97,7 @@ describe("the membership scenario", () => {
   });
 
   test("has a checker for every planted bug", () => {
-    expect(Object.keys(CHECKER_BY_BUG)).toEqual(membershipScenario.bugs.map(({ name }) => name));
+    expect(Object.keys(CHECKER_BY_BUG)).toEqual(Object.keys(membershipScenario.bugs));
   });
 
   test.each(isNightly ? Object.keys(CHECKER_BY_BUG) : QUICK_BUGS)(

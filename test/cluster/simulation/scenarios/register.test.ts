@@ -40,7 +40,7 @@ describe("the register scenario", () => {
     );
   });
 
-  test.each(registerScenario.bugs)("catches the bug $name: $description", async ({ name }) => {
+  test.each(Object.keys(registerScenario.bugs))("catches the bug %s", async (name) => {
     // These seeds pass without the bug. Outside the nightly run, start at a seed known to expose
     // it.
     // With "blind-store", a replica replaces a newer value with an older one.
