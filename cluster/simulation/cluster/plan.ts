@@ -2,7 +2,9 @@
 // keyspace, the settings of requests, and changes of the ring. This module also has helpers for
 // generating such plans.
 
-import type { Keyspace } from "../../keyspace.ts";
+import { READ_MODE } from "../../client/options.ts";
+import type { Keyspace, KeyspaceSettings } from "../../keyspace.ts";
+import { createKeyspace } from "../../keyspace.ts";
 import type { SwimSettings } from "../../membership/settings.ts";
 import type { AntiEntropySettings } from "../../repair/repairs.ts";
 import type { Consistency } from "../../replication/consistency.ts";
@@ -145,14 +147,32 @@ export function getSessionClientId(session: string): NodeId {
   return `client-${session}`;
 }
 
-/** Default settings; each scenario overrides those that matter to it. */
-export const DEFAULT_CLUSTER_SHAPE = {
-  partitions: 16,
-  requestsMax: 1000,
-  valueBytes: 50,
-  timeoutMs: 2000,
-  attemptTimeoutMs: 500,
-} as const;
+interface ShapeSettings extends Partial<Omit<SimulatedCluster, "keyspace" | "requestSettings">> {
+  readonly keyspace?: Partial<KeyspaceSettings>;
+  readonly requestSettings?: Partial<SessionRequestSettings>;
+}
+
+/** Creates a shape with default settings; each scenario overrides those that matter to it. */
+export function createShape(
+  ringNodes: readonly RingNode[],
+  { keyspace, requestSettings, antiEntropy, ...settings }: ShapeSettings,
+): SimulatedCluster {
+  // A linearizable keyspace does not accept consistency levels.
+  const level: Consistency = keyspace?.conflicts === "linearizable" ? {} : { level: "QUORUM" };
+  return {
+    ringNodes,
+    partitions: 16,
+    requestsMax: 1000,
+    valueBytes: 50,
+    timeoutMs: 2000,
+    attemptTimeoutMs: 500,
+    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, ...keyspace }),
+    requestSettings: { read: level, write: level, mode: READ_MODE, ...requestSettings },
+    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
+    ...(antiEntropy && { antiEntropy: { confirmMs: 200, ...antiEntropy } }),
+    ...settings,
+  };
+}
 
 /** Reads that query all replicas, without read repair. */
 export const NO_REPAIR_READ_MODE: ReadMode = {
@@ -165,6 +185,11 @@ export const NO_REPAIR_READ_MODE: ReadMode = {
 /** Places the nodes in one data centre, each in its own rack. */
 export function placeInOneDc(ids: readonly NodeId[]): RingNode[] {
   return ids.map((id) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
+}
+
+/** Spreads the nodes over three racks and over `centres` data centres, round-robin. */
+export function placeInThreeRacks(ids: readonly NodeId[], centres = 1): RingNode[] {
+  return ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: `dc${1 + (i % centres)}` }));
 }
 
 /** Sorts operations by time, and those at the same time by session. */

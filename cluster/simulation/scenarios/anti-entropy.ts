@@ -9,8 +9,6 @@
 //  3. From then on, every anti-entropy comparison must find equal replicas.
 
 import type { Verdict } from "../../checking/history.ts";
-import { createKeyspace } from "../../keyspace.ts";
-import type { RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims } from "../checkers/claims.ts";
 import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
@@ -24,7 +22,12 @@ import {
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
-import { DEFAULT_CLUSTER_SHAPE, NO_REPAIR_READ_MODE, sortFaultsByTime } from "../cluster/plan.ts";
+import {
+  createShape,
+  NO_REPAIR_READ_MODE,
+  placeInThreeRacks,
+  sortFaultsByTime,
+} from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -34,8 +37,6 @@ const PARTITION_FAULTS = 3;
 /** Hints for a node that is down expire after this time. */
 const HINT_WINDOW_MS = 500;
 const INTERVAL_MS = 3000;
-/** How long a difference between replicas must persist before it is repaired. */
-const CONFIRM_MS = 200;
 /** A returning node is compared immediately, and a failed comparison is retried. */
 const CONVERGED_MAX_MS = 2 * INTERVAL_MS;
 /** Long enough for every pair of replicas to be compared once more after they converge. */
@@ -44,9 +45,7 @@ const SETTLE_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const partitionRandom = random.split("cuts");
   const nodes = drawNodes(random.split("nodes"), 4 + partitionRandom.nextBelow(4));
-  const ringNodes = nodes.map(({ id }, i): RingNode => {
-    return { id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" };
-  });
+  const ringNodes = placeInThreeRacks(nodes.map(({ id }) => id));
   const periodMs = Math.floor(virtualMs / PARTITION_FAULTS);
   const faults = Array.from({ length: PARTITION_FAULTS }, (_, i) => {
     const group = [nodes[partitionRandom.nextBelow(nodes.length)]!.id];
@@ -59,7 +58,6 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     const forMs = Math.floor(0.05 * periodMs);
     return { kind: i === 1 ? "power-loss" : "kill", node, atMs: atMs - 2 * forMs, forMs } as const;
   });
-  const level = { level: "QUORUM" } as const;
   return {
     nodes,
     faults: sortFaultsByTime([...faults, ...crashes]),
@@ -68,19 +66,12 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     operations: drawWrites(random.split("operations"), virtualMs),
     returns: faults.slice(-1).map(({ group }) => ({ atMs: virtualMs, nodes: group })),
     isBuggifyDisabled: true,
-    shape: {
-      ...DEFAULT_CLUSTER_SHAPE,
-      ringNodes,
+    shape: createShape(ringNodes, {
       valueBytes: 100,
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
-      requestSettings: {
-        read: level,
-        write: level,
-        mode: NO_REPAIR_READ_MODE,
-      },
+      requestSettings: { mode: NO_REPAIR_READ_MODE },
       hints: { windowMs: HINT_WINDOW_MS },
-      antiEntropy: { intervalMs: INTERVAL_MS, confirmMs: CONFIRM_MS },
-    },
+      antiEntropy: { intervalMs: INTERVAL_MS },
+    }),
   };
 }
 

@@ -6,7 +6,6 @@
 // checkers/scaling.ts.
 
 import { checkRegular } from "../../checking/regular.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { NodeEvent, NodeParts } from "../../node-parts.ts";
 import {
@@ -34,8 +33,9 @@ import { drawOperations, OPERATIONS_PER_SEC } from "../cluster/draw-operations.t
 import type { ClusterExtension } from "../cluster/machines.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   guaranteesRegularReads,
+  placeInOneDc,
   planClusterRing,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
@@ -65,7 +65,7 @@ interface DayPlan extends ClusterPlan {
 
 function draw(random: RandomStream, virtualMs: number): DayPlan {
   const nodes = drawNodes(random.split("nodes"), MACHINES);
-  const machines = nodes.map(({ id }): RingNode => ({ id, capacity: 1, rack: id, dc: "dc1" }));
+  const machines = placeInOneDc(nodes.map(({ id }) => id));
   const initialNodes = machines.slice(0, NODES_MIN);
   const baseShape = drawShape(random.split("shape"), initialNodes);
   const day = new DailyLoad(random.split("day"));
@@ -109,11 +109,9 @@ function draw(random: RandomStream, virtualMs: number): DayPlan {
 function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): SimulatedCluster {
   const n = 2 + random.nextBelow(2);
   const write = 1 + random.nextBelow(n);
-  return {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes,
+  return createShape(ringNodes, {
     partitions: PARTITIONS,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: n } }),
+    keyspace: { replicas: { dc1: n } },
     requestSettings: {
       read: { count: n - write + 1 },
       write: { count: write },
@@ -121,9 +119,8 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
     },
     timeoutMs: 3000,
     attemptTimeoutMs: 300,
-    // A difference between replicas is repaired once it has persisted for `confirmMs`.
-    antiEntropy: { intervalMs: 4000, confirmMs: 200 },
-  };
+    antiEntropy: { intervalMs: 4000 },
+  });
 }
 
 /** A point of the load curve: `at` is a fraction of the day, `level` a fraction of the peak. */

@@ -17,7 +17,7 @@ import { checkProcessErrors } from "../checkers/liveness.ts";
 import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
 } from "../cluster/plan.ts";
@@ -73,16 +73,14 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     atMs: BOOTSTRAP_END_MS + i * ACTION_INTERVAL_MS,
     action: first[i] ?? actions[shapeRandom.nextBelow(actions.length)]!,
   }));
-  const shape = {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes: placeInOneDc(nodes.slice(0, memberCount).map(({ id }) => id)),
+  const shape = createShape(placeInOneDc(nodes.slice(0, memberCount).map(({ id }) => id)), {
     partitions: 8,
     keyspace,
     requestSettings: { read: {}, write: {}, mode: NO_REPAIR_READ_MODE },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: 300,
-    antiEntropy: { intervalMs: 4000, confirmMs: 200, graceMs: GRACE_MS },
-  };
+    antiEntropy: { intervalMs: 4000, graceMs: GRACE_MS },
+  });
   return { nodes, chaosMs: virtualMs, faults, operations: [], shape };
 }
 

@@ -14,8 +14,6 @@
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { Consistency } from "../../replication/consistency.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
@@ -29,7 +27,7 @@ import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   getSessionClientId,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
@@ -101,7 +99,7 @@ function draw(random: RandomStream, virtualMs: number): CapPlan {
     faults,
     operations,
     chaosMs: cut.toMs + SETTLE_MS + 4 * KEYS * RECONCILE_INTERVAL_MS,
-    shape: createShape(ringNodes, "cp"),
+    shape: createModeShape(ringNodes, "cp"),
     isBuggifyDisabled: true,
     cut,
     originalOperationCount: operations.length,
@@ -112,18 +110,15 @@ function listSessions(isMinority: boolean): number[] {
   return Array.from({ length: SESSIONS }, (_, i) => (isMinority ? i : SESSIONS + i));
 }
 
-function createShape(ringNodes: SimulatedCluster["ringNodes"], mode: Mode): SimulatedCluster {
+function createModeShape(ringNodes: SimulatedCluster["ringNodes"], mode: Mode): SimulatedCluster {
   const level: Consistency = { level: mode === "cp" ? "QUORUM" : "ONE" };
-  const quorum = mode === "cp" ? "strict" : "sloppy";
-  return {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, quorum }),
-    requestSettings: { read: level, write: level, mode: READ_MODE },
+  return createShape(ringNodes, {
+    keyspace: { quorum: mode === "cp" ? "strict" : "sloppy" },
+    requestSettings: { read: level, write: level },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 64,
-  };
+  });
 }
 
 function planReconciliation(fromMs: number): PlannedOperation[] {
@@ -268,7 +263,7 @@ export const cap = createComparisonScenario({
   draw,
   listSettings: (plan) =>
     MODES.map((name) => {
-      const shape = createShape(plan.shape.ringNodes, name);
+      const shape = createModeShape(plan.shape.ringNodes, name);
       return { name, shape, getOverrides: createOverrides(shape) };
     }),
   check: (mode, run, plan) => {

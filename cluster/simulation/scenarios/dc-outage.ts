@@ -18,8 +18,6 @@
 //  O3. CATCH_UP_MAX_MS after the return of the data centre, all replicas have caught up.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { Level } from "../../replication/consistency.ts";
 import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
@@ -42,10 +40,9 @@ import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
 import { createFastSwimProfile } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   getSessionClientId,
   getSessionDc,
-  type SimulatedCluster,
 } from "../cluster/plan.ts";
 import { listExpectedQuorums } from "../cluster/quorums.ts";
 import type { SessionOverrides } from "../cluster/session.ts";
@@ -104,7 +101,16 @@ function draw(random: RandomStream, virtualMs: number): OutagePlan {
   const forMs = Math.max(OUTAGE_MIN_MS, virtualMs - OUTAGE_AT_MS - AFTER_MS);
   const toMs = OUTAGE_AT_MS + forMs;
   const outage = { fromMs: OUTAGE_AT_MS, toMs, settleMs: AFTER_MS / 2, timeoutMs: TIMEOUT_MS };
-  const shape = createShape(ringNodes, dcs);
+  const wan = createPresetWan("atlantic", dcs);
+  const shape = createShape(ringNodes, {
+    wan,
+    membership: createFastSwimProfile(computeRoundTripMaxMs(wan)),
+    keyspace: { replicas: Object.fromEntries(dcs.map((dc) => [dc, REPLICAS])) },
+    timeoutMs: TIMEOUT_MS,
+    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
+    valueBytes: 200,
+    antiEntropy: { intervalMs: 60_000 },
+  });
   const lost = ringNodes.filter(({ dc }) => dc === lostDc).map(({ id }) => id);
   const plan: ClusterPlan = {
     nodes,
@@ -119,25 +125,6 @@ function draw(random: RandomStream, virtualMs: number): OutagePlan {
     ? createPartitionFaults(plan, lostDc, outage)
     : createPowerLossFaults(lost, outage);
   return { ...plan, faults, outage, lostDc, isCut };
-}
-
-function createShape(ringNodes: readonly RingNode[], dcs: readonly string[]): SimulatedCluster {
-  const wan = createPresetWan("atlantic", dcs);
-  const replicas = Object.fromEntries(dcs.map((dc) => [dc, REPLICAS]));
-  const level = { level: "QUORUM" } as const;
-  return {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes,
-    wan,
-    membership: createFastSwimProfile(computeRoundTripMaxMs(wan)),
-    keyspace: createKeyspace({ name: "data", replicas }),
-    requestSettings: { read: level, write: level, mode: READ_MODE },
-    timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
-    valueBytes: 200,
-    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
-    antiEntropy: { intervalMs: 60_000, confirmMs: 200 },
-  };
 }
 
 /** Cuts off the machines and clients of a data centre, with one partition fault for each side. */

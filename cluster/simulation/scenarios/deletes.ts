@@ -13,7 +13,6 @@
 // belongs to other nodes.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
@@ -23,9 +22,10 @@ import { checkClusterGuarantees } from "../checkers/guarantees.ts";
 import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
+import { pick } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   guaranteesRegularReads,
   type PlannedRingChange,
   placeInOneDc,
@@ -100,15 +100,12 @@ function drawShape(
   const write = drawWrite(random, n, situation);
   // In "away", sloppy quorums would make the reaper wait for the fallbacks of the dead node.
   const isSloppy = situation === "full" || (situation !== "away" && random.nextBelow(2) === 0);
-  return {
-    ringNodes: placeInOneDc(ids),
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({
-      name: "data",
+  return createShape(placeInOneDc(ids), {
+    keyspace: {
       replicas: { dc1: n },
       quorum: isSloppy ? "sloppy" : "strict",
-      conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
-    }),
+      conflicts: pick(random, CONFLICTS),
+    },
     requestSettings: {
       read: { count: random.nextBelow(3) === 0 ? 1 : n - write + 1 },
       write: { count: write },
@@ -121,9 +118,8 @@ function drawShape(
     },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: 300,
-    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
-    antiEntropy: { intervalMs: 2000 + random.nextBelow(2000), confirmMs: 200, graceMs: GRACE_MS },
-  };
+    antiEntropy: { intervalMs: 2000 + random.nextBelow(2000), graceMs: GRACE_MS },
+  });
 }
 
 /** Draws N. */

@@ -20,7 +20,6 @@
 import { sum } from "../../../engines/sum.ts";
 import type { Verdict, Violation } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { HintLimits } from "../../replication/hint-store.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { divideOrZero } from "../checkers/claims.ts";
@@ -34,8 +33,9 @@ import { pick } from "../cluster/draw-shape.ts";
 import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
+  placeInThreeRacks,
   planClusterRing,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
@@ -76,26 +76,14 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
   // N + 2 nodes per data centre leave enough fallback nodes for two replicas that are down.
   const nodes = drawNodes(random.split("nodes"), centres * (n + 2));
   const ids = nodes.map(({ id }) => id);
-  const ringNodes = ids.map((id, i) => {
-    return { id, capacity: 1, rack: `r${i % 3}`, dc: `dc${1 + (i % centres)}` };
-  });
+  const ringNodes = placeInThreeRacks(ids, centres);
   const replicas = Object.fromEntries(ringNodes.map(({ dc }) => [dc, n]));
-  const baseCluster: SimulatedCluster = {
-    ringNodes,
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({
-      name: "data",
-      replicas,
-      quorum: "sloppy",
-    }),
-    requestSettings: {
-      read: { count: r },
-      write: { count: w },
-      mode: NO_REPAIR_READ_MODE,
-    },
+  const baseCluster = createShape(ringNodes, {
+    keyspace: { replicas, quorum: "sloppy" },
+    requestSettings: { read: { count: r }, write: { count: w }, mode: NO_REPAIR_READ_MODE },
     maintenanceBytesPerSecond: shapeRandom.nextBelow(2) === 0 ? 50_000 : 1_000_000,
     ...drawLimits(random.split("limits"), virtualMs),
-  };
+  });
   const { absences, faults } = drawOutages(random.split("absences"), ids, virtualMs);
   const operations = drawOperations(random.split("operations"), {
     untilMs: virtualMs + CLIENT_GRACE_MS,
@@ -123,8 +111,7 @@ function drawLimits(
       return { hints: { countMax: random.nextBelow(20) } };
     case 1: {
       const windowMs = Math.floor(virtualMs / (4 + random.nextBelow(8)));
-      // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
-      const antiEntropy = { intervalMs: 2000 + random.nextBelow(3000), confirmMs: 200 };
+      const antiEntropy = { intervalMs: 2000 + random.nextBelow(3000) };
       return { hints: { windowMs }, antiEntropy };
     }
     default:

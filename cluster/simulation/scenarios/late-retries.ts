@@ -9,19 +9,16 @@
 //   - A node is cut off, stores writes that it cannot replicate, and is killed. It returns with
 //     them long after the grace period.
 
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkClusterGuarantees } from "../checkers/guarantees.ts";
 import { CLIENT_GRACE_MS } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   getSessionClientId,
   placeInOneDc,
   planClusterRing,
-  type SimulatedCluster,
   sortByTimeAndSession,
   sortFaultsByTime,
 } from "../cluster/plan.ts";
@@ -44,15 +41,11 @@ const CUT_OFF_MS = 600;
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(random.split("nodes"), 3 + random.nextBelow(3));
   const ids = nodes.map(({ id }) => id);
-  const shape: SimulatedCluster = {
-    ringNodes: placeInOneDc(ids),
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
-    requestSettings: { read: { level: "QUORUM" }, write: { level: "QUORUM" }, mode: READ_MODE },
+  const shape = createShape(placeInOneDc(ids), {
     timeoutMs: GRACE_MS / 2,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
-    antiEntropy: { intervalMs: 3000, confirmMs: 200, graceMs: GRACE_MS },
-  };
+    antiEntropy: { intervalMs: 3000, graceMs: GRACE_MS },
+  });
   const randomFaults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,

@@ -8,14 +8,12 @@
 // Some "cold" keys are written before the first change and read only at the end, so they survive
 // only if the old voters hand them over to the new ones.
 
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkRingChanges } from "../checkers/guarantees.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   placeInOneDc,
   planClusterRing,
   sortByTimeAndSession,
@@ -42,22 +40,13 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const ids = nodes.map(({ id }) => id);
   const memberships = drawMemberships(shapeRandom, ids);
   const ringNodes = placeInOneDc(ids);
-  const keyspace = createKeyspace({
-    name: "data",
-    replicas: { dc1: 3 },
-    conflicts: "linearizable",
-  });
   const initialNodes = ringNodes.filter(({ id }) => memberships[0]!.includes(id));
-  const baseCluster = {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes: initialNodes,
-    keyspace,
-    // A linearizable keyspace does not accept consistency levels.
-    requestSettings: { read: {}, write: {}, mode: READ_MODE },
+  const baseCluster = createShape(initialNodes, {
+    keyspace: { conflicts: "linearizable" },
     timeoutMs: 3000,
     attemptTimeoutMs: 300 + shapeRandom.nextBelow(700),
     valueBytes: 16 + shapeRandom.nextBelow(200),
-  };
+  });
   const faults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,

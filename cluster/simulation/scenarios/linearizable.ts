@@ -16,8 +16,6 @@
 
 import type { HistoryEvent, HistoryFunction, Verdict } from "../../checking/history.ts";
 import { checkLinearizability } from "../../checking/linearizability.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
@@ -32,7 +30,7 @@ import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario, type RunVerdict } from "../cluster/cluster-scenario.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   getSessionDc,
   sortByTimeAndSession,
   sortFaultsByTime,
@@ -105,20 +103,12 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     faults: sortFaultsByTime(faults),
     operations: sortByTimeAndSession(operations),
     chaosMs: virtualMs,
-    shape: {
-      ringNodes,
-      ...DEFAULT_CLUSTER_SHAPE,
-      keyspace: createKeyspace({
-        name: "data",
-        replicas: countVotersByDc(ringNodes, n),
-        conflicts: "linearizable",
-      }),
-      // A linearizable keyspace does not accept consistency levels.
-      requestSettings: { read: {}, write: {}, mode: READ_MODE },
+    shape: createShape(ringNodes, {
+      keyspace: { replicas: countVotersByDc(ringNodes, n), conflicts: "linearizable" },
       timeoutMs: 3000,
       attemptTimeoutMs: 300 + shapeRandom.nextBelow(700),
       valueBytes: 16 + shapeRandom.nextBelow(200),
-    },
+    }),
   };
 }
 

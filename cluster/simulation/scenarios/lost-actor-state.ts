@@ -13,13 +13,12 @@
 //
 // Random faults and another disk loss follow, while other sessions read and write.
 
-import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkClusterGuarantees } from "../checkers/guarantees.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
 import {
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
   sortByTimeAndSession,
@@ -100,21 +99,14 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     chaosMs,
     faults: sortFaultsByTime([...SCRIPTED_FAULTS, ...shiftedFaults, loss]),
     operations: [...SCRIPTED_OPERATIONS, ...drawOperations(random.split("operations"), chaosMs)],
-    shape: {
-      ringNodes: placeInOneDc(ids),
-      ...DEFAULT_CLUSTER_SHAPE,
+    shape: createShape(placeInOneDc(ids), {
       partitions: 8,
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES } }),
-      requestSettings: {
-        read: count,
-        write: count,
-        mode: NO_REPAIR_READ_MODE,
-      },
+      keyspace: { replicas: { dc1: NODES } },
+      requestSettings: { read: count, write: count, mode: NO_REPAIR_READ_MODE },
       timeoutMs: TIMEOUT_MS,
       attemptTimeoutMs: 100,
-      // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
-      antiEntropy: { intervalMs: 2000, confirmMs: 200 },
-    },
+      antiEntropy: { intervalMs: 2000 },
+    }),
   };
 }
 

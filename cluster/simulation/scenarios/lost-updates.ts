@@ -9,14 +9,13 @@
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
+import type { RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { PolicyName } from "../../versioning/policy.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
-import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
-import { DEFAULT_CLUSTER_SHAPE, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
+import type { ClusterPlan } from "../cluster/plan.ts";
+import { createShape, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
 import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
 import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
@@ -53,7 +52,7 @@ function draw(random: RandomStream, virtualMs: number): LostUpdatesPlan {
   });
   const operations = drawOperations(random.split("operations"), virtualMs);
   const ringNodes = placeInOneDc(nodes.map(({ id }) => id));
-  const shape = createClusterConfig(ringNodes, "dvv");
+  const shape = createPolicyShape(ringNodes, "dvv");
   return {
     nodes,
     faults,
@@ -64,23 +63,8 @@ function draw(random: RandomStream, virtualMs: number): LostUpdatesPlan {
   };
 }
 
-function createClusterConfig(
-  ringNodes: SimulatedCluster["ringNodes"],
-  conflicts: PolicyName,
-): SimulatedCluster {
-  const quorum = { level: "QUORUM" } as const;
-  return {
-    ringNodes,
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({
-      name: "data",
-      replicas: { dc1: 3 },
-      conflicts,
-    }),
-    requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
-    attemptTimeoutMs: 600,
-    valueBytes: 64,
-  };
+function createPolicyShape(ringNodes: readonly RingNode[], conflicts: PolicyName) {
+  return createShape(ringNodes, { keyspace: { conflicts }, attemptTimeoutMs: 600, valueBytes: 64 });
 }
 
 function drawOperations(random: RandomStream, untilMs: number): PlannedOperation[] {
@@ -131,7 +115,7 @@ export const lostUpdates = createComparisonScenario({
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
   listSettings: ({ shape }) =>
-    POLICIES.map((name) => ({ name, shape: createClusterConfig(shape.ringNodes, name) })),
+    POLICIES.map((name) => ({ name, shape: createPolicyShape(shape.ringNodes, name) })),
   check: (policy, { history, final }, { operations, drawnOperationCount }) => {
     const conflicts = policy === "lww" ? "last-write-wins" : "siblings";
     const lost = checkLostWrites(history, { conflicts, final });

@@ -25,14 +25,13 @@
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkProcessErrors } from "../checkers/liveness.ts";
 import { countLinearizableKeys } from "../checkers/metrics.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
-import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
+import type { ClusterPlan } from "../cluster/plan.ts";
 import {
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
   sortByTimeAndSession,
@@ -84,28 +83,15 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ...drawOperations(random.split("operations"), chaosMs),
     ],
     chaosMs,
-    shape: createClusterConfig(ids),
-    isBuggifyDisabled: true,
-  };
-}
-
-function createClusterConfig(ids: readonly string[]): SimulatedCluster {
-  return {
-    ringNodes: placeInOneDc(ids),
-    ...DEFAULT_CLUSTER_SHAPE,
-    partitions: 8,
-    keyspace: createKeyspace({
-      name: "data",
-      replicas: { dc1: SCRIPT_NODES },
+    shape: createShape(placeInOneDc(ids), {
+      partitions: 8,
+      keyspace: { replicas: { dc1: SCRIPT_NODES } },
+      requestSettings: { read: { count: 2 }, write: { count: 2 }, mode: NO_REPAIR_READ_MODE },
+      timeoutMs: SCRIPT_TIMEOUT_MS,
+      attemptTimeoutMs: SCRIPT_ATTEMPT_TIMEOUT_MS,
+      valueBytes: 64,
     }),
-    requestSettings: {
-      read: { count: 2 },
-      write: { count: 2 },
-      mode: NO_REPAIR_READ_MODE,
-    },
-    timeoutMs: SCRIPT_TIMEOUT_MS,
-    attemptTimeoutMs: SCRIPT_ATTEMPT_TIMEOUT_MS,
-    valueBytes: 64,
+    isBuggifyDisabled: true,
   };
 }
 

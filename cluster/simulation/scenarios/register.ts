@@ -3,13 +3,11 @@
 // quorums in consensus/.
 
 import { checkRegular } from "../../checking/regular.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
-import { DEFAULT_CLUSTER_SHAPE, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
+import { createShape, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -31,20 +29,12 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     chaosMs: virtualMs,
     faults,
     operations: drawOperations(random.split("operations"), virtualMs),
-    shape: {
-      ringNodes: placeInOneDc(ids),
-      ...DEFAULT_CLUSTER_SHAPE,
-      keyspace: createKeyspace({
-        name: "data",
-        replicas: { dc1: 3 },
-        conflicts: "linearizable",
-      }),
-      // A linearizable keyspace does not accept consistency levels.
-      requestSettings: { read: {}, write: {}, mode: READ_MODE },
+    shape: createShape(placeInOneDc(ids), {
+      keyspace: { conflicts: "linearizable" },
       timeoutMs: 3000,
       attemptTimeoutMs: 350,
       valueBytes: shapeRandom.nextBelow(4) * 300,
-    },
+    }),
   };
 }
 

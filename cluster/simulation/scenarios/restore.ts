@@ -13,7 +13,6 @@
 // The guarantees need a peer that has seen the later state. So no crash or partition follows a copy
 // within NOTICE_MS, and only one replica of a key is restored at a time (loss-guard.ts).
 
-import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkClusterGuarantees } from "../checkers/guarantees.ts";
 import { IndexChecker } from "../checkers/index-state.ts";
@@ -23,10 +22,9 @@ import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
-  type SimulatedCluster,
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { SimulatedFault } from "../world/faults.ts";
@@ -85,6 +83,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0) + 2 * TIMEOUT_MS;
     return restores.every(({ quiet }) => endMs < quiet[0] || fault.atMs > quiet[1]);
   });
+  const quorum = isLinearizable ? {} : { count: 2 };
   const operationRandom = random.split("operations");
   return {
     nodes,
@@ -93,24 +92,14 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     operations: isLinearizable
       ? drawRegisterOperations(operationRandom, virtualMs)
       : drawDeletes(operationRandom, virtualMs + CLIENT_GRACE_MS),
-    shape: createShape(ids, conflicts),
+    shape: createShape(placeInOneDc(ids), {
+      keyspace: { conflicts },
+      requestSettings: { read: quorum, write: quorum, mode: NO_REPAIR_READ_MODE },
+      timeoutMs: TIMEOUT_MS,
+      attemptTimeoutMs: 300,
+      antiEntropy: { intervalMs: COMPARISON_INTERVAL_MS, graceMs: GRACE_MS },
+    }),
     ...(isLinearizable ? {} : { copies: 2, idleMs: IDLE_MS }),
-  };
-}
-
-function createShape(
-  ids: readonly NodeId[],
-  conflicts: (typeof CONFLICTS)[number],
-): SimulatedCluster {
-  const quorum = conflicts === "linearizable" ? {} : { count: 2 };
-  return {
-    ringNodes: placeInOneDc(ids),
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, conflicts }),
-    requestSettings: { read: quorum, write: quorum, mode: NO_REPAIR_READ_MODE },
-    timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: 300,
-    antiEntropy: { intervalMs: COMPARISON_INTERVAL_MS, confirmMs: 200, graceMs: GRACE_MS },
   };
 }
 

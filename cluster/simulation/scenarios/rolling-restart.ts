@@ -12,8 +12,6 @@
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkRegular } from "../../checking/regular.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { createPolicy } from "../../versioning/policy.ts";
 import { checkScenarioClaims } from "../checkers/claims.ts";
@@ -32,7 +30,7 @@ import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
 import { createFastSwimProfile } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   placeInOneDc,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
@@ -69,7 +67,14 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     nodes,
     faults,
     chaosMs,
-    shape: createClusterConfig(nodes.map(({ id }) => id)),
+    shape: createShape(placeInOneDc(nodes.map(({ id }) => id)), {
+      membership: createFastSwimProfile(0),
+      keyspace: { replicas: { dc1: REPLICAS } },
+      timeoutMs: TIMEOUT_MS,
+      attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
+      valueBytes: 200,
+      antiEntropy: { intervalMs: 10_000 },
+    }),
     isBuggifyDisabled: true,
     operations: drawReadsAndWrites(random.split("operations"), {
       sessions: [...Array(SESSIONS).keys()],
@@ -80,22 +85,6 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       paceSpreadMs: PACE_SPREAD_MS,
     }),
     returns: faults.map(({ atMs, forMs, node }) => ({ atMs: atMs + forMs, nodes: [node] })),
-  };
-}
-
-function createClusterConfig(ids: readonly string[]): SimulatedCluster {
-  const level = { level: "QUORUM" } as const;
-  return {
-    ringNodes: placeInOneDc(ids),
-    ...DEFAULT_CLUSTER_SHAPE,
-    membership: createFastSwimProfile(0),
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS } }),
-    requestSettings: { read: level, write: level, mode: READ_MODE },
-    timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
-    valueBytes: 200,
-    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
-    antiEntropy: { intervalMs: 10_000, confirmMs: 200 },
   };
 }
 

@@ -14,7 +14,6 @@
 //  - Every few seconds clients switch to new keys, because continuous writes to a key would hide
 //    its loss. The old keys are still read during the next period, and again at the end.
 
-import { createKeyspace } from "../../keyspace.ts";
 import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
@@ -27,12 +26,11 @@ import { limitClockSkew } from "../cluster/draw-faults.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   guaranteesRegularReads,
   type PlannedRingChange,
   planClusterRing,
   type SessionRequestSettings,
-  type SimulatedCluster,
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
@@ -74,24 +72,17 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
   const ringNodes = drawTopology(shapeRandom, nodes);
   const replicas = drawReplicas(shapeRandom, ringNodes);
   const reducedNodes = removeRandomNodes(shapeRandom, ringNodes, replicas);
-  const baseCluster: SimulatedCluster = {
-    ...DEFAULT_CLUSTER_SHAPE,
-    ringNodes: isScaleOut ? reducedNodes : ringNodes,
+  const baseCluster = createShape(isScaleOut ? reducedNodes : ringNodes, {
     partitions: 16 + 16 * shapeRandom.nextBelow(2),
-    keyspace: createKeyspace({
-      name: "data",
+    keyspace: {
       replicas,
       conflicts: shapeRandom.nextBelow(4) === 0 ? "lww" : "dvv",
       quorum: shapeRandom.nextBelow(5) === 0 ? "sloppy" : "strict",
-    }),
+    },
     requestSettings: drawRequestMode(shapeRandom, replicas),
     ...(shapeRandom.nextBelow(2) === 0 ? { hints: { countMax: 0 } } : {}),
-    antiEntropy: {
-      intervalMs: shapeRandom.nextBelow(3) === 0 ? 3000 : RARE_ANTI_ENTROPY_MS,
-      // How long a difference between replicas must persist before it is repaired.
-      confirmMs: 200,
-    },
-  };
+    antiEntropy: { intervalMs: shapeRandom.nextBelow(3) === 0 ? 3000 : RARE_ANTI_ENTROPY_MS },
+  });
   const drawn = drawFaults(random.split("faults"), {
     nodes: nodes.map(({ id }) => id),
     chaosMs: virtualMs,

@@ -11,19 +11,13 @@
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
-import { READ_MODE } from "../../client/options.ts";
-import { createKeyspace } from "../../keyspace.ts";
+import type { RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { PolicyName } from "../../versioning/policy.ts";
 import { checkScenarioClaims } from "../checkers/claims.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
-import {
-  type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
-  placeInOneDc,
-  type SimulatedCluster,
-} from "../cluster/plan.ts";
+import { type ClusterPlan, createShape, placeInOneDc } from "../cluster/plan.ts";
 import type { SessionOverrides } from "../cluster/session.ts";
 import type { Counts } from "../outcome.ts";
 import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
@@ -57,26 +51,19 @@ function draw(random: RandomStream): ClusterPlan {
     faults: [],
     operations,
     chaosMs: (2 + NUMBERS) * PUT_INTERVAL_MS,
-    shape: createClusterConfig(ringNodes, "dvv"),
+    shape: createPolicyShape(ringNodes, "dvv"),
     isBuggifyDisabled: true,
   };
 }
 
-function createClusterConfig(
-  ringNodes: SimulatedCluster["ringNodes"],
-  conflicts: PolicyName,
-): SimulatedCluster {
-  const quorum = { level: "QUORUM" } as const;
-  return {
-    ringNodes,
-    ...DEFAULT_CLUSTER_SHAPE,
+function createPolicyShape(ringNodes: readonly RingNode[], conflicts: PolicyName) {
+  return createShape(ringNodes, {
     partitions: 8,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, conflicts }),
-    requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
+    keyspace: { replicas: { dc1: NODES }, conflicts },
     timeoutMs: 5000,
     attemptTimeoutMs: 2000,
     valueBytes: 0,
-  };
+  });
 }
 
 /** Returns the n-th number (1-based) of client 0 (even numbers) or client 1 (odd numbers). */
@@ -140,7 +127,7 @@ export const siblingExplosion = createComparisonScenario({
     POLICIES.map((name) => {
       return {
         name,
-        shape: createClusterConfig(shape.ringNodes, name),
+        shape: createPolicyShape(shape.ringNodes, name),
         getOverrides: createSetWriterBehaviour,
       };
     }),

@@ -16,7 +16,6 @@
 //    keys. No store is intact, but no record is corrupt on all nodes.
 
 import { checkRegular } from "../../checking/regular.ts";
-import { createKeyspace } from "../../keyspace.ts";
 import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
@@ -29,10 +28,10 @@ import { drawOperations } from "../cluster/draw-operations.ts";
 import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   guaranteesRegularReads,
+  placeInThreeRacks,
   planClusterRing,
-  type SimulatedCluster,
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
@@ -92,10 +91,8 @@ function createPlanGenerator(loss: Loss) {
     const n = ids.length >= 5 && shapeRandom.nextBelow(2) === 0 ? 5 : 3;
     const majority = (n + 1) / 2;
     const write = shapeRandom.nextBelow(3) === 0 ? n : majority;
-    const baseCluster: SimulatedCluster = {
-      ringNodes: ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" })),
-      ...DEFAULT_CLUSTER_SHAPE,
-      keyspace: createKeyspace({ name: "data", replicas: { dc1: n } }),
+    const baseCluster = createShape(placeInThreeRacks(ids), {
+      keyspace: { replicas: { dc1: n } },
       requestSettings: {
         read: { count: n - write + 1 },
         write: { count: write },
@@ -111,11 +108,10 @@ function createPlanGenerator(loss: Loss) {
       valueBytes: 500,
       antiEntropy: {
         intervalMs: 5000 + shapeRandom.nextBelow(10_000),
-        // A difference is repaired after `confirmMs`; scrubbing pauses for `restMs` between rounds.
-        confirmMs: 200,
+        // Scrubbing pauses for `restMs` between rounds.
         scrub: { bytesPerSecond: 1e6, restMs: 2000 },
       },
-    };
+    });
     const ring = planClusterRing(baseCluster, random.split("ring"));
     const lists = new PreferenceLists(ring, baseCluster.keyspace.replicas);
     const isEverywhere = loss === "corruption" && shapeRandom.nextBelow(3) === 0;

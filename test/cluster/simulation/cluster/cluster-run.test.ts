@@ -3,7 +3,7 @@ import { createKeyspace } from "../../../../cluster/keyspace.ts";
 import { runCluster } from "../../../../cluster/simulation/cluster/cluster-run.ts";
 import {
   type ClusterPlan,
-  DEFAULT_CLUSTER_SHAPE,
+  createShape,
   NO_REPAIR_READ_MODE,
   placeInOneDc,
 } from "../../../../cluster/simulation/cluster/plan.ts";
@@ -23,12 +23,10 @@ const PLAN: ClusterPlan = {
   faults: [],
   operations: [],
   nodes: [{ id: "n1", engine: "memory" }],
-  shape: {
-    ringNodes: placeInOneDc(["n1"]),
-    ...DEFAULT_CLUSTER_SHAPE,
-    keyspace: createKeyspace({ name: "data", replicas: { dc1: 1 } }),
+  shape: createShape(placeInOneDc(["n1"]), {
+    keyspace: { replicas: { dc1: 1 } },
     requestSettings: { read: { count: 1 }, write: { count: 1 }, mode: NO_REPAIR_READ_MODE },
-  },
+  }),
 };
 
 test("a run continues for the full idle period after the audit begins", async () => {
