@@ -21,7 +21,7 @@
 
 import assert from "node:assert";
 import { HistoryError, type HistoryEvent } from "./history.ts";
-import { type EventPair, pairEvents, quoteInput } from "./operation.ts";
+import { type EventPair, pairHistory, quoteInput } from "./operation.ts";
 
 export interface RecordedWrite {
   /** The index of the write within its key, in invocation order. */
@@ -81,8 +81,7 @@ export function buildCausalHistory(
   events: readonly HistoryEvent[],
   pasts: "with pasts" | "without pasts" = "with pasts",
 ): Map<string, KeyHistory> {
-  const rules = { getLine: (position: number) => position + 1, reusesProcesses: false };
-  const pairs = pairEvents(events, rules).filter(({ completion }) => completion?.type !== "fail");
+  const pairs = pairHistory(events).filter(({ completion }) => completion?.type !== "fail");
   const keys = new Map<string, KeyBuilder>();
   for (const [key, keyPairs] of Map.groupBy(pairs, ({ invoke }) => invoke.key)) {
     const isWrite = ({ invoke }: EventPair<HistoryEvent>) => invoke.f !== "get";

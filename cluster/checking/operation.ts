@@ -148,12 +148,17 @@ interface Slot {
   end: number;
 }
 
+/** Pairs the events of a history in memory, which are numbered from 1. Throws like `pairEvents`. */
+export function pairHistory(events: readonly HistoryEvent[]): EventPair<HistoryEvent>[] {
+  return pairEvents(events, { getLine: (position) => position + 1, reusesProcesses: false });
+}
+
 /**
  * Returns the operations in invocation order. Throws HISTORY_COMPLETION for a completion that has
  * no invocation, is a duplicate, or does not match its invocation; and HISTORY_BUSY for a process
  * with two open operations.
  */
-export function pairEvents<E extends PairableEvent>(
+function pairEvents<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
 ): EventPair<E>[] {

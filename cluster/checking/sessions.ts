@@ -9,8 +9,8 @@
 //  - writes follow reads: the past of a write made with a context contains everything that its
 //    session had read.
 //
-// For each guarantee, the result has a violation rate with a 95% Wilson interval (JASA 1927). Only
-// claimed guarantees are reported as violations, because not all settings provide them.
+// The result counts the violations of each guarantee. Only claimed guarantees are reported as
+// violations, because not all settings provide them.
 
 import {
   buildCausalHistory,
@@ -37,23 +37,18 @@ export interface SessionsOptions {
   readonly claimed?: readonly Guarantee[];
 }
 
-export interface GuaranteeCount {
+export type GuaranteeCount = {
   /** The number of operations that could have violated the guarantee. */
-  readonly checked: number;
-  readonly violated: number;
-  /** `violated / checked`; 0 when nothing was checked. */
-  readonly rate: number;
-  /** The 95 % confidence interval of the rate; [0, 1] when nothing was checked. */
-  readonly interval: readonly [number, number];
-}
+  checked: number;
+  violated: number;
+};
 
 export interface SessionsVerdict extends Verdict {
   readonly guarantees: Readonly<Record<Guarantee, GuaranteeCount>>;
 }
 
 interface Tally {
-  readonly checked: Record<Guarantee, number>;
-  readonly violated: Record<Guarantee, number>;
+  readonly guarantees: SessionsVerdict["guarantees"];
   readonly claimed: readonly Guarantee[];
   readonly violations: Violation[];
 }
@@ -63,12 +58,9 @@ export function checkSessions(
   events: readonly HistoryEvent[],
   options: SessionsOptions = {},
 ): SessionsVerdict {
-  const tally: Tally = {
-    checked: createZeroCounts(),
-    violated: createZeroCounts(),
-    claimed: options.claimed ?? GUARANTEES,
-    violations: [],
-  };
+  const zeroCounts = GUARANTEES.map((name) => [name, { checked: 0, violated: 0 }]);
+  const guarantees = Object.fromEntries(zeroCounts);
+  const tally: Tally = { guarantees, claimed: options.claimed ?? GUARANTEES, violations: [] };
   let operations = 0;
   for (const history of buildCausalHistory(events).values()) {
     operations += history.reads.length + history.writes.length;
@@ -79,23 +71,8 @@ export function checkSessions(
     }
     checkMonotonicWrites(history, predecessors, tally);
   }
-  const guarantees = Object.fromEntries(
-    GUARANTEES.map((name) => [
-      name,
-      computeViolationRate(tally.checked[name], tally.violated[name]),
-    ]),
-  ) as Record<Guarantee, GuaranteeCount>;
   const { violations } = tally;
   return { checker: "sessions", operations, violations, undecided: [], guarantees };
-}
-
-function createZeroCounts(): Record<Guarantee, number> {
-  return {
-    "read-your-writes": 0,
-    "monotonic-reads": 0,
-    "monotonic-writes": 0,
-    "writes-follow-reads": 0,
-  };
 }
 
 /** @param predecessors filled in here: for each write id, the earlier writes of its session */
@@ -162,15 +139,15 @@ function checkMonotonicWrites(
 }
 
 function recordCheck(
-  { checked, violated, claimed, violations }: Tally,
+  { guarantees, claimed, violations }: Tally,
   guarantee: Guarantee,
   key: string,
   operation: RecordedWrite | RecordedRead,
   missing: RecordedWrite | undefined,
 ): void {
-  checked[guarantee]++;
+  guarantees[guarantee].checked++;
   if (missing === undefined) return;
-  violated[guarantee]++;
+  guarantees[guarantee].violated++;
   if (!claimed.includes(guarantee)) return;
   const name =
     "values" in operation
@@ -183,18 +160,4 @@ function recordCheck(
       `${describeWrite(missing)} by ${missing.session}`,
     events: listEventNumbers([missing, operation]),
   });
-}
-
-/** The two-sided 95 % quantile of the normal distribution. */
-const Z = 1.959963984540054;
-
-function computeViolationRate(checked: number, violated: number): GuaranteeCount {
-  if (checked === 0) return { checked, violated, rate: 0, interval: [0, 1] };
-  const rate = violated / checked;
-  const square = (Z * Z) / checked;
-  const centre = (rate + square / 2) / (1 + square);
-  const half = (Z / (1 + square)) * Math.sqrt((rate * (1 - rate) + square / 4) / checked);
-  const from = violated === 0 ? 0 : Math.max(0, centre - half);
-  const to = violated === checked ? 1 : Math.min(1, centre + half);
-  return { checked, violated, rate, interval: [from, to] };
 }

@@ -6,7 +6,8 @@
 
 import type { HistoryEvent } from "./history.ts";
 import { checkLinearizability } from "./linearizability.ts";
-import { type EventPair, pairEvents } from "./operation.ts";
+import type { EventPair } from "./operation.ts";
+import { pairHistory } from "./operation.ts";
 
 /** The search limit per attempt, which is enough for the few operations that remain at the end. */
 const STATES_MAX = 100_000;
@@ -18,8 +19,7 @@ type Operation = EventPair<HistoryEvent>;
  * @returns operations in invocation order, none of which can be removed
  */
 export function findMinimalViolation(events: readonly HistoryEvent[]): readonly Operation[] {
-  const rules = { getLine: (position: number) => position + 1, reusesProcesses: false };
-  let kept: readonly Operation[] = pairEvents(events, rules);
+  let kept: readonly Operation[] = pairHistory(events);
   for (let size = Math.ceil(kept.length / 2); size > 0; size = Math.floor(size / 2)) {
     let before: number;
     do {

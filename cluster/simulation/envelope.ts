@@ -16,6 +16,7 @@ import type { Durability } from "../../engines/engine.ts";
 import type { NodeId } from "../runtime.ts";
 import type { Scenario, SeedPlan } from "./scenario.ts";
 import type { SimulatedFault } from "./world/faults.ts";
+import { getFaultEndMs } from "./world/faults.ts";
 
 /** The fault counts of one plan, or their maxima over several. Field names match Envelope's. */
 export interface EnvelopeUsage {
@@ -105,7 +106,7 @@ function groupBetweenRepairs(
   for (const fault of [...faults].sort((a, b) => a.atMs - b.atMs)) {
     if (groups.length === 0 || fault.atMs - endMs >= repairMs) groups.push([]);
     groups.at(-1)!.push(fault);
-    endMs = Math.max(endMs, fault.atMs + ("forMs" in fault ? fault.forMs : 0));
+    endMs = Math.max(endMs, getFaultEndMs(fault));
   }
   return groups;
 }

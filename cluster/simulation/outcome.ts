@@ -6,7 +6,7 @@ import type { LostWritesVerdict } from "../checking/lost-writes.ts";
 import type { GuaranteeCount, SessionsVerdict } from "../checking/sessions.ts";
 import type { NodeEvent } from "../node-parts.ts";
 import type { NodeId } from "../runtime.ts";
-import { describeFault, type SimulatedFault } from "./world/faults.ts";
+import { describeFault, getFaultEndMs, type SimulatedFault } from "./world/faults.ts";
 import { formatErrorWithStack, type World } from "./world/world.ts";
 
 /** The outcome of the run of one seed. */
@@ -34,13 +34,13 @@ export interface SeedOutcome {
  * Counts that checkers report in addition to violations. A field is absent if no checker reported
  * it.
  */
-export interface Measures {
+export type Measures = {
   /** Violations of session guarantees that the run's settings do not provide. */
-  readonly guarantees?: Readonly<Record<string, Pick<GuaranteeCount, "checked" | "violated">>>;
+  readonly guarantees?: Readonly<Record<string, GuaranteeCount>>;
   readonly lostUpdates?: number;
   /** Counts specific to the scenario; `Scenario.computeMetrics` converts them to metrics. */
   readonly counts?: Counts;
-}
+};
 
 /** Counts by name, possibly in groups. The sum over many seeds has the same structure. */
 export interface Counts {
@@ -96,20 +96,7 @@ function sumMeasures(verdicts: readonly Verdict[]): Measures {
 }
 
 export function addMeasures(a: Measures, b: Measures): Measures {
-  const lostUpdates = (a.lostUpdates ?? 0) + (b.lostUpdates ?? 0);
-  const sums: Record<string, { checked: number; violated: number }> = {};
-  for (const [name, { checked, violated }] of [a, b].flatMap(listGuaranteeCounts)) {
-    const sum = (sums[name] ??= { checked: 0, violated: 0 });
-    sum.checked += checked;
-    sum.violated += violated;
-  }
-  return {
-    ...(a.guarantees === undefined && b.guarantees === undefined ? {} : { guarantees: sums }),
-    ...(a.lostUpdates === undefined && b.lostUpdates === undefined ? {} : { lostUpdates }),
-    ...(a.counts === undefined && b.counts === undefined
-      ? {}
-      : { counts: addCounts(a.counts ?? {}, b.counts ?? {}) }),
-  };
+  return addCounts(a, b);
 }
 
 /** Adds two groups. A name that occurs in both must be a count in both, or a group in both. */
@@ -126,10 +113,6 @@ function addCounts(a: Counts, b: Counts): Counts {
     }
   }
   return sums;
-}
-
-function listGuaranteeCounts({ guarantees = {} }: Measures) {
-  return Object.entries(guarantees);
 }
 
 /** Adds each count to the sum with the same name. */
@@ -153,7 +136,7 @@ function buildTimeline(
 
 function convertFault(fault: SimulatedFault): TimelineEvent {
   const { kind, atMs } = fault;
-  const endMs = atMs + ("forMs" in fault ? fault.forMs : 0);
+  const endMs = getFaultEndMs(fault);
   return { kind: `fault ${kind}`, startMs: atMs, endMs, detail: describeFault(fault) };
 }
 

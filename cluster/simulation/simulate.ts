@@ -111,11 +111,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const trace = new RunTrace();
   const { marks = [] } = options.scenario;
   const zeroMarks = Object.fromEntries(marks.map((name) => [name, 0]));
-  const sums = { faultsByKind: {}, marks: zeroMarks, checked: {} } as {
-    faultsByKind: Record<string, number>;
-    marks: Record<string, number>;
-    checked: Record<string, number>;
-  };
+  const sums = { faultsByKind: {}, marks: zeroMarks, checked: {} };
   const violations: SimulationViolation[] = [];
   const seedsWithoutReads: number[] = [];
   let seeds = 0;

@@ -18,8 +18,13 @@ export function checkScenarioClaims(
   operations: number,
   claims: readonly Claim[],
 ): Verdict {
-  const broken = claims.filter(({ holds }) => !holds);
-  const violations = broken.map(({ message }) => ({ message, key: "", events: [] }));
+  const messages = claims.filter(({ holds }) => !holds).map(({ message }) => message);
+  return createVerdict(checker, operations, messages);
+}
+
+/** Creates a verdict whose violations concern no particular key. */
+export function createVerdict(checker: string, operations: number, messages: string[]): Verdict {
+  const violations = messages.map((message) => ({ message, key: "", events: [] }));
   return { checker, operations, violations, undecided: [] };
 }
 

@@ -14,6 +14,7 @@ import { checkSiblings } from "../../checking/siblings.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
+import { guaranteesRegularReads } from "../cluster/plan.ts";
 import { doQuorumsOverlap } from "../cluster/quorums.ts";
 import { checkScenarioClaims } from "./claims.ts";
 import { checkLastWriteWins, type RunGuarantees } from "./last-write-wins.ts";
@@ -83,6 +84,18 @@ export function checkStoredSiblings({ history, final }: ClusterRun): Verdict[] {
   return [
     checkLostWrites(history, { conflicts: "siblings", final }),
     checkSiblings(history, { final }),
+  ];
+}
+
+/** Checks the values, the replicas and the liveness of a dvv keyspace, without its sessions. */
+export function checkDvvRun(run: ClusterRun, shape: SimulatedCluster): Verdict[] {
+  const { history, auditMs, world } = run;
+  return [
+    ...checkStoredSiblings(run),
+    ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
+    checkReplicaConvergence(run),
+    checkRequestLiveness(history, auditMs),
+    checkProcessErrors(world),
   ];
 }
 

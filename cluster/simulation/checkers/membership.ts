@@ -13,7 +13,7 @@
 //
 // All bounds count from the time when the network is healthy and both members are up.
 
-import type { Verdict, Violation } from "../../checking/history.ts";
+import type { Verdict } from "../../checking/history.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
 import type { MemberView } from "../../membership/member.ts";
 import { resolveMembershipSettings } from "../../membership/settings.ts";
@@ -26,7 +26,9 @@ import {
   type ForeignNode,
   type MemberPlan,
 } from "../membership/plan.ts";
+import { getFaultEndMs } from "../world/faults.ts";
 import type { World } from "../world/world.ts";
+import { createVerdict } from "./claims.ts";
 
 const CHECKERS = ["detection", "accuracy", "convergence", "incarnations"] as const;
 
@@ -54,7 +56,7 @@ export class MemberViewChecker {
   readonly #truth: GroundTruth;
   readonly #bounds: Bounds;
   readonly #leaveBoundMs: number;
-  readonly #violations = new Map<CheckerName, Violation[]>(CHECKERS.map((name) => [name, []]));
+  readonly #violations = new Map<CheckerName, string[]>(CHECKERS.map((name) => [name, []]));
   readonly #checked = new Map<CheckerName, number>(CHECKERS.map((name) => [name, 0]));
   /** For each observer and node, since when the view has been wrong (dead) or outdated. */
   readonly #wrongSinceMs = new PairMap<number>();
@@ -76,12 +78,9 @@ export class MemberViewChecker {
   }
 
   getVerdicts(): Verdict[] {
-    return CHECKERS.map((checker) => ({
-      checker,
-      violations: this.#violations.get(checker)!,
-      undecided: [],
-      operations: this.#checked.get(checker)!,
-    }));
+    return CHECKERS.map((name) =>
+      createVerdict(name, this.#checked.get(name)!, this.#violations.get(name)!),
+    );
   }
 
   poll(): void {
@@ -264,8 +263,7 @@ export class MemberViewChecker {
   #addViolation(name: CheckerName, message: string): void {
     const violations = this.#violations.get(name)!;
     if (violations.length >= VIOLATIONS_MAX) return;
-    const at = `${Math.round(this.#truth.nowMs)} ms: `;
-    violations.push({ message: at + message, key: "", events: [] });
+    violations.push(`${Math.round(this.#truth.nowMs)} ms: ${message}`);
   }
 
   #count(name: CheckerName): void {
@@ -294,7 +292,7 @@ class PairMap<Value> {
 export class StallChecker {
   readonly #truth: GroundTruth;
   readonly #intervalMs: number;
-  readonly #violations: Violation[] = [];
+  readonly #violations: string[] = [];
   #pauses = 0;
 
   constructor(plan: MemberPlan, truth: GroundTruth) {
@@ -323,12 +321,11 @@ export class StallChecker {
     const message =
       `${Math.round(nowMs)} ms: ${observer} declared ${event.node} ${event.kind} ` +
       `${Math.round(nowMs - resumedAtMs)} ms after its own stall ended`;
-    this.#violations.push({ message, key: "", events: [] });
+    this.#violations.push(message);
   }
 
   getVerdict(): Verdict {
-    const violations = this.#violations;
-    return { checker: "stalls", operations: this.#pauses, violations, undecided: [] };
+    return createVerdict("stalls", this.#pauses, this.#violations);
   }
 }
 
@@ -336,7 +333,7 @@ export class ForeignNodeChecker {
   readonly #plan: MemberPlan;
   readonly #truth: GroundTruth;
   readonly #foreignNode: ForeignNode | undefined;
-  readonly #violations = new Map<string, Violation>();
+  readonly #violations = new Set<string>();
   #foreignNodeReported = false;
   #memberReported = false;
 
@@ -359,30 +356,25 @@ export class ForeignNodeChecker {
     const { node } = this.#foreignNode;
     const foreignViews = this.#truth.process(node)?.membership.members() ?? [];
     if (foreignViews.length > 1)
-      this.#addViolation(`the foreign node ${node} was admitted to the cluster`);
+      this.#violations.add(`the foreign node ${node} was admitted to the cluster`);
     for (const member of this.#plan.shape.members) {
       const views = this.#truth.process(member)?.membership.members() ?? [];
       if (views.some((it) => it.node === node))
-        this.#addViolation(`${member} lists the foreign node ${node}`);
+        this.#violations.add(`${member} lists the foreign node ${node}`);
     }
   }
 
   getVerdict(): Verdict {
     if (this.#foreignNode !== undefined) {
       if (!this.#foreignNodeReported)
-        this.#addViolation(
+        this.#violations.add(
           `the foreign node ${this.#foreignNode.node} did not report why it was rejected`,
         );
       if (!this.#memberReported)
-        this.#addViolation("no member reported rejecting the foreign node");
+        this.#violations.add("no member reported rejecting the foreign node");
     }
     const operations = this.#foreignNode === undefined ? 0 : 1;
-    const violations = [...this.#violations.values()];
-    return { checker: "strangers", operations, violations, undecided: [] };
-  }
-
-  #addViolation(message: string): void {
-    this.#violations.set(message, { message, key: "", events: [] });
+    return createVerdict("strangers", operations, [...this.#violations]);
   }
 }
 
@@ -446,7 +438,7 @@ export class GroundTruth {
     let sinceMs = 0;
     for (const fault of this.#plan.faults) {
       if (fault.atMs > this.nowMs || !disturbsNetwork(fault, this.#plan.chaosMs)) continue;
-      const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0);
+      const endMs = getFaultEndMs(fault);
       sinceMs = Math.max(sinceMs, endMs > this.nowMs ? Number.POSITIVE_INFINITY : endMs);
     }
     return sinceMs;

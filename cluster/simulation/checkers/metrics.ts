@@ -3,6 +3,8 @@
 
 import type { HistoryEvent } from "../../checking/history.ts";
 import { checkLinearizability } from "../../checking/linearizability.ts";
+import type { EventPair } from "../../checking/operation.ts";
+import { pairHistory } from "../../checking/operation.ts";
 import type { NodeEvent } from "../../node-parts.ts";
 import type { Counts } from "../outcome.ts";
 import type { ScenarioMetrics } from "../scenario.ts";
@@ -12,43 +14,35 @@ import { divideOrZero } from "./claims.ts";
  * The number of requests sent (`asked`), and the number that succeeded (`answered`). The names
  * appear in JSON output.
  */
-export interface RequestCounts {
+export type RequestCounts = {
   readonly asked: number;
   readonly answered: number;
+};
+
+/** A client's invocation, with its completion if there was one. */
+export type ClientRequest = EventPair<HistoryEvent>;
+
+/** Returns the requests whose invocations are selected, in order. */
+export function listRequests(
+  history: readonly HistoryEvent[],
+  isSelected: (invocation: HistoryEvent) => boolean = () => true,
+): ClientRequest[] {
+  return pairHistory(history).filter(({ invoke }) => isSelected(invoke));
+}
+
+function isAnswered({ completion }: ClientRequest): boolean {
+  return completion !== undefined && completion.error === undefined;
 }
 
 /**
  * Counts requests and successful responses. Latency is not considered, since a client gives up at
  * the deadline. A compare-and-set that found a different value counts as successful.
- * @param isSelected selects the invocations to count
  */
-export function countSuccessfulRequests(
-  history: readonly HistoryEvent[],
-  isSelected: (invocation: HistoryEvent) => boolean,
-): RequestCounts {
-  const open = new Set<number>();
-  let asked = 0;
-  let answered = 0;
-  for (const event of history) {
-    const { type, process, error } = event;
-    if (type !== "invoke") {
-      if (open.delete(process) && error === undefined) answered++;
-    } else if (isSelected(event)) {
-      asked++;
-      open.add(process);
-    }
-  }
-  return { asked, answered };
+export function countSuccessfulRequests(requests: readonly ClientRequest[]): RequestCounts {
+  return { asked: requests.length, answered: requests.filter(isAnswered).length };
 }
 
-/** Adds the availability: the fraction of requests that succeeded. */
-export function withAvailability(
-  counts: RequestCounts,
-): RequestCounts & { readonly availability: number } {
-  return { ...counts, availability: divideOrZero(counts.answered, counts.asked) };
-}
-
-interface LinearizabilityCounts {
+type LinearizabilityCounts = {
   readonly histories: number;
   readonly linearizable: number;
   readonly notLinearizable: number;
@@ -59,7 +53,7 @@ interface LinearizabilityCounts {
    * only one value. The name appears in JSON output.
    */
   readonly notJudged: number;
-}
+};
 
 /**
  * Checks each key for linearizability, as a register with compare-and-set.
@@ -90,31 +84,18 @@ export type TimeCounts = Record<string, number>;
 /** Builds a histogram of the times, ignoring undefined (an event that never happened). */
 export function buildTimeCounts(times: readonly (number | undefined)[]): TimeCounts {
   const counts: TimeCounts = {};
-  for (const ms of times) if (ms !== undefined) countTime(counts, ms);
-  return counts;
-}
-
-function countTime(counts: TimeCounts, ms: number): void {
-  const name = String(Number(ms.toPrecision(2)));
-  counts[name] = (counts[name] ?? 0) + 1;
-}
-
-/** Builds a histogram of the latencies of the selected requests that succeeded. */
-export function countLatencies(
-  history: readonly HistoryEvent[],
-  isSelected: (invocation: HistoryEvent) => boolean,
-): TimeCounts {
-  const counts: TimeCounts = {};
-  const open = new Map<number, number>();
-  for (const event of history) {
-    const { type, process, time, error } = event;
-    const startNs = open.get(process);
-    open.delete(process);
-    if (type === "invoke" && isSelected(event)) open.set(process, time);
-    else if (startNs !== undefined && error === undefined)
-      countTime(counts, (time - startNs) / 1e6);
+  for (const ms of times) {
+    if (ms === undefined) continue;
+    const name = String(Number(ms.toPrecision(2)));
+    counts[name] = (counts[name] ?? 0) + 1;
   }
   return counts;
+}
+
+/** Builds a histogram of the latencies of the requests that succeeded. */
+export function countLatencies(requests: readonly ClientRequest[]): TimeCounts {
+  const answered = requests.filter(isAnswered);
+  return buildTimeCounts(answered.map((it) => (it.completion!.time - it.invoke.time) / 1e6));
 }
 
 /** Returns the percentiles of a histogram; all are 0 if it is empty. */

@@ -11,7 +11,7 @@
 //
 // The simulation counts the requests itself, so that the checker does not depend on the autoscaler.
 
-import type { Verdict, Violation } from "../../checking/history.ts";
+import type { Verdict } from "../../checking/history.ts";
 import type { Autoscale } from "../../ownership/autoscale-settings.ts";
 import type { OwnershipStep } from "../../ownership/ownership.ts";
 import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
@@ -19,7 +19,7 @@ import type { Ring } from "../../ring/ring.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import type { Counts } from "../outcome.ts";
 import type { ScenarioMetrics } from "../scenario.ts";
-import { divideOrZero } from "./claims.ts";
+import { createVerdict, divideOrZero } from "./claims.ts";
 
 export interface LoadSample {
   readonly atMs: number;
@@ -90,11 +90,6 @@ export function checkAutoscaling(day: ObservedDay): Verdict[] {
     ),
     createVerdict("demand", samples.length, findLateResizes(day)),
   ];
-}
-
-function createVerdict(checker: string, operations: number, messages: readonly string[]): Verdict {
-  const violations = messages.map((message): Violation => ({ message, key: "", events: [] }));
-  return { checker, operations, violations, undecided: [] };
 }
 
 /** Returns the number of nodes needed at each sample, smoothed as in the autoscaler. */

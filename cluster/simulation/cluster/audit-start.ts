@@ -4,7 +4,7 @@
 
 import type { Verdict } from "../../checking/history.ts";
 import type { NodeId } from "../../runtime.ts";
-import { checkScenarioClaims } from "../checkers/claims.ts";
+import { createVerdict } from "../checkers/claims.ts";
 import type { World } from "../world/world.ts";
 
 /** The maximum delay of the audit. A rebuild that takes longer is a violation. */
@@ -47,9 +47,6 @@ export class AuditStart {
 export function checkOverdueRebuilds(overdue: readonly NodeId[]): Verdict[] {
   if (overdue.length === 0) return [];
   const when = `${REBUILDS_MAX_MS / 1000} s after the planned start of the audit`;
-  const claims = overdue.map((node) => ({
-    holds: false,
-    message: `${node} is still rebuilding ${when}`,
-  }));
-  return [checkScenarioClaims("rebuilds", overdue.length, claims)];
+  const messages = overdue.map((node) => `${node} is still rebuilding ${when}`);
+  return [createVerdict("rebuilds", overdue.length, messages)];
 }

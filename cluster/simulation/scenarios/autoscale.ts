@@ -5,7 +5,6 @@
 // The cluster's guarantees are checked as in any scenario, and the scaling decisions by
 // checkers/scaling.ts.
 
-import { checkRegular } from "../../checking/regular.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { NodeEvent, NodeParts } from "../../node-parts.ts";
 import {
@@ -18,8 +17,7 @@ import { encodeOwnership, getActiveRings } from "../../ownership/ownership.ts";
 import type { RingNode } from "../../ring/nodes.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
-import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { checkDvvRun } from "../checkers/guarantees.ts";
 import {
   checkAutoscaling,
   computeScalingMetrics,
@@ -34,7 +32,6 @@ import type { ClusterExtension } from "../cluster/machines.ts";
 import {
   type ClusterPlan,
   createShape,
-  guaranteesRegularReads,
   placeInOneDc,
   planClusterRing,
   type SimulatedCluster,
@@ -321,21 +318,13 @@ export const autoscale = createClusterScenario({
     });
   },
   check: (run, { shape, settings, chaosMs }, { plans, samples, conflictingEpochs }) => {
-    const { history, world, auditMs } = run;
     const day: ObservedDay = {
       plans,
       samples,
       conflictingEpochs,
       settings: createAutoscale(settings),
     };
-    const verdicts = [
-      ...checkStoredSiblings(run),
-      ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
-      checkReplicaConvergence(run),
-      checkRequestLiveness(history, auditMs),
-      checkProcessErrors(world),
-      ...checkAutoscaling(day),
-    ];
+    const verdicts = [...checkDvvRun(run, shape), ...checkAutoscaling(day)];
     return { verdicts, counts: countScalingEvents(day, chaosMs, run.transferred) };
   },
   computeMetrics: computeScalingMetrics,

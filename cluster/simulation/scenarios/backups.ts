@@ -13,6 +13,7 @@ import type { RandomStream } from "../../runtime.ts";
 import { Ledger, StuckError } from "../backups/ledger.ts";
 import { BackupOperator } from "../backups/operator.ts";
 import { Site } from "../backups/site.ts";
+import { createVerdict } from "../checkers/claims.ts";
 import { checkProcessErrors } from "../checkers/liveness.ts";
 import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
@@ -123,13 +124,7 @@ async function run(plan: ClusterPlan, random: RandomStream, planted: string | un
   });
   await world.run(plan.chaosMs + (plan.faults.length + 1) * ACTION_MAX_MS, 0);
   if (failure !== undefined && !(failure instanceof StuckError)) throw failure;
-  const violations = failure ? [{ message: failure.message, key: "", events: [] }] : [];
-  const progress = {
-    checker: "liveness",
-    operations: plan.faults.length,
-    violations,
-    undecided: [],
-  };
+  const progress = createVerdict("liveness", plan.faults.length, failure ? [failure.message] : []);
   const verdicts = [ledger.verdict, progress, checkProcessErrors(world)];
   const outcome = buildSeedOutcome(world, ledger.history, verdicts);
   return { ...outcome, measures: { ...outcome.measures, counts: countRestores(world) } };
@@ -151,5 +146,5 @@ export const backupsScenario: Scenario = {
   envelope: { durability: STORE_DURABILITY, actionsUntilWhole: "one" },
   draw,
   run: (plan, random, planted) => run(plan as ClusterPlan, random, planted),
-  computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
+  computeMetrics: (counts) => counts,
 };

@@ -18,9 +18,10 @@ import type { Consistency } from "../../replication/consistency.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import {
+  computeScenarioMetrics,
   countSuccessfulRequests,
+  listRequests,
   type RequestCounts,
-  withAvailability,
 } from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
@@ -139,7 +140,7 @@ function createOverrides({
   };
 }
 
-interface Observations {
+type Observations = {
   /** The requests of each side that began during the partition, with a deadline before its end. */
   readonly minority: RequestCounts;
   readonly majority: RequestCounts;
@@ -154,7 +155,7 @@ interface Observations {
   readonly keysWithSiblingsAfter: number;
   /** The number of keys whose replicas differ at the end. */
   readonly keysUnequal: number;
-}
+};
 
 function observeRun({ history, final }: ClusterRun, plan: CapPlan): Observations {
   const regular = checkRegular(history, { values: "siblings" });
@@ -189,10 +190,11 @@ function countAvailability(
   isMinority: boolean,
 ): RequestCounts {
   const sessions = new Set(listSessions(isMinority).map((session) => `s${session}`));
-  return countSuccessfulRequests(history, ({ session = "", time }) => {
+  const requests = listRequests(history, ({ session = "", time }) => {
     const atMs = time / 1e6;
     return sessions.has(session) && atMs >= cut.fromMs && atMs < cut.toMs - TIMEOUT_MS;
   });
+  return countSuccessfulRequests(requests);
 }
 
 function checkAvailability(mode: Mode, { minority }: Observations): Verdict {
@@ -238,13 +240,9 @@ function checkReconciliation(mode: Mode, plan: CapPlan, observed: Observations):
 
 function computeMetrics(counts: Counts): ScenarioMetrics {
   return Object.fromEntries(
-    Object.entries(counts as unknown as Record<string, Observations>).map(([name, observed]) => {
-      const { minority, majority, reads, staleReads } = observed;
-      const sides = {
-        minority: { ...withAvailability(minority) },
-        majority: { ...withAvailability(majority) },
-      };
-      return [name, { ...observed, ...sides, staleReadFraction: divideOrZero(staleReads, reads) }];
+    Object.entries(counts as Record<string, Observations>).map(([name, observed]) => {
+      const staleReadFraction = divideOrZero(observed.staleReads, observed.reads);
+      return [name, { ...computeScenarioMetrics(observed), staleReadFraction }];
     }),
   );
 }
@@ -268,7 +266,6 @@ export const cap = createComparisonScenario({
     }),
   check: (mode, run, plan) => {
     const observed = observeRun(run, plan);
-    const { minority, majority, ...others } = observed;
     return {
       verdicts: [
         checkAvailability(mode, observed),
@@ -276,7 +273,7 @@ export const cap = createComparisonScenario({
         checkReconciliation(mode, plan, observed),
         checkLostWrites(run.history, { conflicts: "siblings", final: run.final }),
       ],
-      counts: { minority: { ...minority }, majority: { ...majority }, ...others },
+      counts: observed,
     };
   },
   computeMetrics,

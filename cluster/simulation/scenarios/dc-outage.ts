@@ -23,6 +23,7 @@ import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { type Claim, checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
+import type { ClientRequest } from "../checkers/metrics.ts";
 import {
   buildTimeCounts,
   computeScenarioMetrics,
@@ -30,6 +31,7 @@ import {
   countLatencies,
   countRepair,
   countSuccessfulRequests,
+  listRequests,
   type TimeCounts,
 } from "../checkers/metrics.ts";
 import { checkResponseMetadata } from "../checkers/responses.ts";
@@ -205,23 +207,21 @@ type LevelCounts = Readonly<Record<Phase, PhaseCounts>>;
 /**
  * Counts the results of requests before, during and after the outage, by the time of the request.
  * Requests whose deadline is after the next phase has begun are not counted.
- * @param isInGroup selects the requests of one client group
  */
-function countLevel(
-  history: readonly HistoryEvent[],
-  outage: Outage,
-  isInGroup: (invocation: HistoryEvent) => boolean,
-): LevelCounts {
+function countLevel(requests: readonly ClientRequest[], outage: Outage): LevelCounts {
   const countPhase = (phase: Phase): PhaseCounts => {
-    const isSelected = (event: HistoryEvent): boolean =>
-      isInGroup(event) && findPhase(event.time / 1e6, outage) === phase;
+    const selected = selectPhase(requests, outage, phase);
     return {
-      ...countSuccessfulRequests(history, isSelected),
-      readMs: countLatencies(history, (event) => event.f === "get" && isSelected(event)),
-      writeMs: countLatencies(history, (event) => event.f !== "get" && isSelected(event)),
+      ...countSuccessfulRequests(selected),
+      readMs: countLatencies(selected.filter(({ invoke }) => invoke.f === "get")),
+      writeMs: countLatencies(selected.filter(({ invoke }) => invoke.f !== "get")),
     };
   };
   return { before: countPhase("before"), during: countPhase("during"), after: countPhase("after") };
+}
+
+function selectPhase(requests: readonly ClientRequest[], outage: Outage, phase: Phase) {
+  return requests.filter(({ invoke }) => findPhase(invoke.time / 1e6, outage) === phase);
 }
 
 function findPhase(atMs: number, { fromMs, toMs, settleMs, timeoutMs }: Outage): Phase | undefined {
@@ -255,14 +255,10 @@ function measureClientGroup(
     const isInReach = reach.includes(getSessionDc(plan, sessionNumber) ?? "");
     return session.startsWith("s") && isInReach && getSessionLevel(plan, sessionNumber) === level;
   };
-  const { fromMs, toMs } = outage;
-  const isDuring = (event: HistoryEvent): boolean => {
-    const atMs = event.time / 1e6;
-    return isInGroup(event) && atMs >= fromMs && atMs < toMs - TIMEOUT_MS;
-  };
+  const requests = listRequests(history, isInGroup);
   const isSatisfiable = canSatisfy(level, reach, plan.shape.keyspace.replicas);
-  const noticedMs = isSatisfiable ? undefined : measureDetectionMs(history, fromMs, isDuring);
-  return { level, reach, counts: countLevel(history, outage, isInGroup), noticedMs };
+  const noticedMs = isSatisfiable ? undefined : measureDetectionMs(requests, outage);
+  return { level, reach, counts: countLevel(requests, outage), noticedMs };
 }
 
 /** Whether the replicas in these data centres can satisfy the level. The first one is local. */
@@ -275,23 +271,11 @@ function canSatisfy(level: Level, reach: readonly string[], replicas: Replicatio
 }
 
 /** Returns the time after which all requests failed with CLUSTER_UNAVAILABLE; 0 if all did. */
-function measureDetectionMs(
-  history: readonly HistoryEvent[],
-  fromMs: number,
-  isSelected: (invocation: HistoryEvent) => boolean,
-): number {
-  let lastMs = fromMs;
-  const open = new Map<number, number>();
-  for (const event of history) {
-    const sentMs = open.get(event.process);
-    if (event.type === "invoke") {
-      if (isSelected(event)) open.set(event.process, event.time / 1e6);
-    } else if (sentMs !== undefined) {
-      open.delete(event.process);
-      if (event.error !== "CLUSTER_UNAVAILABLE") lastMs = Math.max(lastMs, sentMs);
-    }
-  }
-  return lastMs - fromMs;
+function measureDetectionMs(requests: readonly ClientRequest[], outage: Outage): number {
+  const last = selectPhase(requests, outage, "during").findLast(({ completion }) => {
+    return completion !== undefined && completion.error !== "CLUSTER_UNAVAILABLE";
+  });
+  return last === undefined ? 0 : last.invoke.time / 1e6 - outage.fromMs;
 }
 
 /** Checks O1 and O2. */

@@ -332,5 +332,5 @@ export const deletes = createClusterScenario({
     ];
     return { verdicts, counts: collectCounts(run) };
   },
-  computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
+  computeMetrics: (counts) => counts,
 });

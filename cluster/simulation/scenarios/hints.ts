@@ -22,7 +22,7 @@ import type { Verdict, Violation } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import type { HintLimits } from "../../replication/hint-store.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { divideOrZero } from "../checkers/claims.ts";
+import { createVerdict, divideOrZero } from "../checkers/claims.ts";
 import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import { checkResponseMetadata } from "../checkers/responses.ts";
@@ -273,8 +273,7 @@ function checkHintLimits(
   const { pendingHints } = beforeAudit!;
   if (pendingHints > 0)
     messages.push(`${pendingHints} hints are still undelivered although all nodes are up`);
-  const violations = messages.map((message): Violation => ({ message, key: "", events: [] }));
-  return { checker: "hint-bounds", operations, violations, undecided: [] };
+  return createVerdict("hint-bounds", operations, messages);
 }
 
 function collectCounts(run: ClusterRun, { absences }: HintsPlan): Counts {

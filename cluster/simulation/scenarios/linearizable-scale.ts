@@ -10,6 +10,7 @@
 
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkRingChanges } from "../checkers/guarantees.ts";
+import { computeScenarioMetrics } from "../checkers/metrics.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import {
   type ClusterPlan,
@@ -23,11 +24,7 @@ import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
-import {
-  checkRegisterRun,
-  computeRegisterMetrics,
-  drawRegisterOperations,
-} from "./linearizable.ts";
+import { checkRegisterRun, drawRegisterOperations } from "./linearizable.ts";
 
 const COLD_KEY_SESSION = 20;
 const COLD_KEYS = 12;
@@ -127,5 +124,5 @@ export const linearizableScale = createClusterScenario({
     const { verdicts, counts } = checkRegisterRun(run, plan);
     return { verdicts: [...verdicts, checkRingChanges(run, plan)], counts: counts! };
   },
-  computeMetrics: computeRegisterMetrics,
+  computeMetrics: computeScenarioMetrics,
 });

@@ -21,10 +21,11 @@ import type { RandomStream } from "../../runtime.ts";
 import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
 import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import {
+  computeScenarioMetrics,
   countLinearizableKeys,
   countSuccessfulRequests,
+  listRequests,
   type RequestCounts,
-  withAvailability,
 } from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario, type RunVerdict } from "../cluster/cluster-scenario.ts";
@@ -36,8 +37,9 @@ import {
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
+import type { PlannedOperation } from "../scenario.ts";
 import type { PartitionFault, SimulatedFault } from "../world/faults.ts";
+import { getFaultEndMs } from "../world/faults.ts";
 import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -158,7 +160,7 @@ function addDcPartition(
 ): SimulatedFault[] {
   const group = nodes.filter((node) => node.dc === dc).map(({ id }) => id);
   const isOutsideWindow = (fault: SimulatedFault): boolean => {
-    const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0);
+    const endMs = getFaultEndMs(fault);
     return endMs < PARTITION_START_MS - QUIET_BEFORE_PARTITION_MS || fault.atMs > PARTITION_END_MS;
   };
   return [
@@ -208,11 +210,11 @@ export function checkRegisterRun(run: ClusterRun, plan: ClusterPlan): RunVerdict
     checkProcessErrors(world),
   ];
   const counts: Counts = {
-    linearizable: { ...countLinearizableKeys(history, STATES_MAX) },
+    linearizable: countLinearizableKeys(history, STATES_MAX),
     // The requests sent (`asked`) and successful (`answered`), by operation type.
     asked: countRequestsByType(history, plan.chaosMs),
     // The same counts for the other data centres while one is partitioned away.
-    centreCut: { ...duringPartition },
+    centreCut: duringPartition,
     retried: answers.filter(({ attempts }) => attempts > 1).length,
   };
   return { verdicts, counts };
@@ -246,12 +248,13 @@ function countRequestsInPartition(
   const { ringNodes } = plan.shape;
   const cut = plan.faults.find(isDcPartition);
   const dc = ringNodes.find(({ id }) => cut?.group.includes(id) === true)?.dc;
-  return countSuccessfulRequests(history, ({ session, time }) => {
+  const requests = listRequests(history, ({ session, time }) => {
     const clientDc = getSessionDc(plan, Number(session?.slice(1)));
     const sinceMs = time / 1e6 - PARTITION_START_MS;
     const isWithin = sinceMs >= 0 && sinceMs < PARTITION_DURATION_MS;
     return dc !== undefined && clientDc !== undefined && clientDc !== dc && isWithin;
   });
+  return countSuccessfulRequests(requests);
 }
 
 function checkPartitionAvailability({ asked, answered }: RequestCounts): Verdict {
@@ -273,22 +276,10 @@ function isDcPartition(fault: SimulatedFault): fault is PartitionFault {
 /** Counts the requests and responses during the chaos phase, by operation type. */
 function countRequestsByType(history: readonly HistoryEvent[], chaosMs: number): Counts {
   const byFunction = FUNCTIONS.map((f) => {
-    const asked = countSuccessfulRequests(history, (it) => it.f === f && it.time < chaosMs * 1e6);
-    return [f, { ...asked }] as const;
+    const requests = listRequests(history, (it) => it.f === f && it.time < chaosMs * 1e6);
+    return [f, countSuccessfulRequests(requests)] as const;
   });
   return Object.fromEntries(byFunction);
-}
-
-export function computeRegisterMetrics(counts: Counts): ScenarioMetrics {
-  const { linearizable: orders = {}, asked = {}, centreCut, retried = 0 } = counts;
-  const byFunction = Object.entries(asked as unknown as Record<string, RequestCounts>);
-  const rated = byFunction.map(([f, count]) => [f, { ...withAvailability(count) }] as const);
-  return {
-    linearizable: orders,
-    asked: Object.fromEntries(rated),
-    centreCut: { ...withAvailability(centreCut as unknown as RequestCounts) },
-    retried,
-  };
 }
 
 export const linearizable = createClusterScenario({
@@ -311,5 +302,5 @@ export const linearizable = createClusterScenario({
   envelope: { diskLosses: 1, membershipChanges: 0 },
   draw,
   check: checkRegisterRun,
-  computeMetrics: computeRegisterMetrics,
+  computeMetrics: computeScenarioMetrics,
 });

@@ -3,7 +3,6 @@
 
 import { sum } from "../../../engines/sum.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
-import { resolveMembershipSettings } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { checkProcessErrors } from "../checkers/liveness.ts";
 import {
@@ -137,13 +136,8 @@ function applyAction(process: MemberProcess | undefined, { kind, forMs }: Member
 
 /** Returns the counts of a run, keyed by the name of its failure detector. */
 function collectCounts(plan: MemberPlan, times: DetectionTimes): Counts {
-  const { detector, profile } = plan.shape;
   const { detectMs } = computeMemberPlanBounds(plan);
-  const { probeIntervalMs } = resolveMembershipSettings(profile);
-  const boundFractions = sum(times.allDeadMs, (ms) => ms / detectMs);
-  return {
-    [detector]: { ...times.sumCounts(), intervalsMs: probeIntervalMs, boundShares: boundFractions },
-  };
+  return { [plan.shape.detector]: times.sumCounts(detectMs) };
 }
 
 /**
@@ -200,8 +194,11 @@ class DetectionTimes {
     if (event.kind === "dead") death.deadAt.set(observer, event.atMs - death.atMs);
   }
 
-  /** Returns sums over the deaths that all observers detected. */
-  sumCounts(): Counts {
+  /**
+   * Returns sums over the deaths that all observers detected.
+   * @param boundMs the upper bound on the time until all have detected a death
+   */
+  sumCounts(boundMs: number): Counts {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
     return {
       deaths: this.#deaths.size,
@@ -209,13 +206,8 @@ class DetectionTimes {
       suspectedMs: sum(found, (it) => it.firstMs),
       firstDeadMs: sum(found, (it) => Math.min(...it.deadAt.values())),
       allDeadMs: sum(found, (it) => Math.max(...it.deadAt.values())),
+      boundShares: sum(found, (it) => Math.max(...it.deadAt.values()) / boundMs),
     };
-  }
-
-  /** For each death that all observers detected, the time until the last one did, in ms. */
-  get allDeadMs(): readonly number[] {
-    const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
-    return found.map((it) => Math.max(...it.deadAt.values()));
   }
 }
 

@@ -174,7 +174,7 @@ export const plainQuorum = createClusterScenario({
     ];
     return {
       verdicts,
-      counts: { linearizable: { ...countLinearizableKeys(history, STATES_MAX) } },
+      counts: { linearizable: countLinearizableKeys(history, STATES_MAX) },
     };
   },
   computeMetrics: ({ linearizable = {} }) => ({ linearizable }),

@@ -28,6 +28,7 @@ import {
   sortFaultsByTime,
 } from "../cluster/plan.ts";
 import type { SimulatedFault } from "../world/faults.ts";
+import { getFaultEndMs } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 import type { World } from "../world/world.ts";
@@ -80,7 +81,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   }
   const settings = { nodes: ids, chaosMs: virtualMs, deadMax: 1, everyMs: 4000, kinds: KINDS };
   const others = drawFaults(random.split("faults"), settings).filter((fault) => {
-    const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0) + 2 * TIMEOUT_MS;
+    const endMs = getFaultEndMs(fault) + 2 * TIMEOUT_MS;
     return restores.every(({ quiet }) => endMs < quiet[0] || fault.atMs > quiet[1]);
   });
   const quorum = isLinearizable ? {} : { count: 2 };
@@ -161,5 +162,5 @@ export const restoreScenario = createClusterScenario({
         : checkClusterGuarantees(run, plan, { areReadsRegular: true, areTombstonesPurged: true });
     return { verdicts: [...verdicts, await indexes.finish()], counts: countRestores(world) };
   },
-  computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
+  computeMetrics: (counts) => counts,
 });

@@ -23,6 +23,7 @@ import {
   countLatencies,
   countRepair,
   countSuccessfulRequests,
+  listRequests,
 } from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
@@ -107,7 +108,7 @@ async function countEpochs({ nodes, final }: ClusterRun, shape: SimulatedCluster
 }
 
 function checkRestarts({ history, catchUps }: ClusterRun): Verdict {
-  const { asked, answered } = countSuccessfulRequests(history, () => true);
+  const { asked, answered } = countSuccessfulRequests(listRequests(history));
   return checkScenarioClaims("restarts", asked, [
     { holds: answered === asked, message: `${asked - answered} of ${asked} requests failed` },
     ...catchUps.map(({ nodeReturn, doneMs = Number.POSITIVE_INFINITY }) => ({
@@ -142,12 +143,13 @@ function checkGracefulShutdowns(
 }
 
 function collectCounts({ history, catchUps, world, auditMs }: ClusterRun) {
+  const requests = listRequests(history);
   const responses = history.filter(({ type, time }) => type === "ok" && time < auditMs * 1e6);
   const gapsMs = responses.slice(1).map(({ time }, i) => (time - responses[i]!.time) / 1e6);
   return {
     restarts: catchUps.length,
-    ...countSuccessfulRequests(history, () => true),
-    answerMs: countLatencies(history, () => true),
+    ...countSuccessfulRequests(requests),
+    answerMs: countLatencies(requests),
     longestGapMs: buildTimeCounts([Math.max(...gapsMs)]),
     hints: countHints(world.nodeEvents),
     caughtUpMs: buildTimeCounts(catchUps.map(({ doneMs }) => doneMs)),

@@ -15,13 +15,11 @@
 //  - Everywhere: the disks of most nodes are corrupted at once, each in the records of different
 //    keys. No store is intact, but no record is corrupt on all nodes.
 
-import { checkRegular } from "../../checking/regular.ts";
 import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { divideOrZero } from "../checkers/claims.ts";
-import { checkReplicaConvergence, checkStoredSiblings } from "../checkers/guarantees.ts";
-import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { checkDvvRun } from "../checkers/guarantees.ts";
 import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
 import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
@@ -29,7 +27,6 @@ import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
   type ClusterPlan,
   createShape,
-  guaranteesRegularReads,
   placeInThreeRacks,
   planClusterRing,
   sortFaultsByTime,
@@ -346,17 +343,7 @@ function createLossScenario(name: Loss, description: string): Scenario {
       membershipChanges: 0,
     },
     draw: createPlanGenerator(name),
-    check: (run, { shape }) => {
-      const { history, world, auditMs } = run;
-      const verdicts = [
-        ...checkStoredSiblings(run),
-        ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
-        checkReplicaConvergence(run),
-        checkRequestLiveness(history, auditMs),
-        checkProcessErrors(world),
-      ];
-      return { verdicts, counts: collectCounts(run) };
-    },
+    check: (run, { shape }) => ({ verdicts: checkDvvRun(run, shape), counts: collectCounts(run) }),
     computeMetrics,
   });
 }

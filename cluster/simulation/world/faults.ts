@@ -167,6 +167,10 @@ export type SimulatedFault =
   | ClockFault
   | CorruptionFault;
 
+export function getFaultEndMs(fault: SimulatedFault): number {
+  return fault.atMs + ("forMs" in fault ? fault.forMs : 0);
+}
+
 /** Describes the fault in one line. */
 export function describeFault(fault: SimulatedFault): string {
   const { kind, atMs, ...rest } = fault;

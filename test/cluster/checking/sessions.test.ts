@@ -127,7 +127,7 @@ test("a session can span several processes", () => {
   expect(checkSessions(events).guarantees["read-your-writes"].violated).toBe(1);
 });
 
-test("only claimed guarantees cause violations, but each gets a violation rate", () => {
+test("only claimed guarantees cause violations, but the violations of each are counted", () => {
   const events = parseCompactHistory(
     "a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1",
   );
@@ -138,15 +138,6 @@ test("only claimed guarantees cause violations, but each gets a violation rate",
   );
   const partlyClaimed = checkSessions(events, { claimed: ["monotonic-reads"] });
   expect(partlyClaimed.violations).toEqual([]);
-  const { checked, violated, rate, interval } = partlyClaimed.guarantees["read-your-writes"];
-  expect([checked, violated, rate]).toEqual([4, 1, 0.25]);
-  // The Wilson score interval for 1 out of 4 at 95% confidence, computed independently of the code.
-  expect(interval[0]).toBeCloseTo(0.0456, 4);
-  expect(interval[1]).toBeCloseTo(0.6994, 4);
-  expect(checkSessions([]).guarantees["monotonic-reads"]).toEqual({
-    checked: 0,
-    violated: 0,
-    rate: 0,
-    interval: [0, 1],
-  });
+  expect(partlyClaimed.guarantees["read-your-writes"]).toEqual({ checked: 4, violated: 1 });
+  expect(checkSessions([]).guarantees["monotonic-reads"]).toEqual({ checked: 0, violated: 0 });
 });

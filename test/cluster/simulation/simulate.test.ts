@@ -95,12 +95,11 @@ test("a run that throws is reported as a violation, and later seeds still run", 
   expect(violations[0]!.message).toContain("a checker failed");
 });
 
-test("a liveness violation names the node, or else the session, of the request", () => {
+test("a liveness violation names the session of the request", () => {
   const event = { index: 0, time: 5e6, process: 0, type: "invoke", f: "get", key: "k" } as const;
   const getMessage = (overrides: Partial<HistoryEvent>): string =>
     checkRequestLiveness([{ ...event, ...overrides }], 1).violations[0]!.message;
   expect(getMessage({ session: "s1" })).toContain("sent by s1 at 5 ms");
-  expect(getMessage({ session: "s1", node: "n2" })).toContain("sent to n2 at 5 ms");
 });
 
 test("seeds without a successful read during the faults are reported", async () => {

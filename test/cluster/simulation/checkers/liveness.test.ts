@@ -13,8 +13,9 @@ describe("the liveness checker", () => {
     const history = [
       createEvent(0, 10, 1, "invoke"),
       createEvent(1, 50, 1, "info"),
-      createEvent(2, 110, 1, "invoke"),
-      createEvent(3, 120, 1, "ok"),
+      // After `info`, a session continues as a new process.
+      { ...createEvent(2, 110, 1, "invoke"), process: 2 },
+      { ...createEvent(3, 120, 1, "ok"), process: 2 },
     ];
     expect(checkRequestLiveness(history, 100)).toMatchObject({ operations: 1, violations: [] });
     expect(checkRequestLiveness(history, 5).violations).toHaveLength(1);
