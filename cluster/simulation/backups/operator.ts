@@ -128,7 +128,7 @@ export class BackupOperator {
     for (const id of nodes) {
       await site.getNode(id).snapshot(name, round);
       parts.set(id, readFolder(site.getMachine(id).disk.files(), getSnapshotDir(NODE_DIR, name)));
-      await site.sleep(this.#random.nextBelow(CHECKPOINT_GAP_MAX_MS));
+      await site.world.sleep(this.#random.nextBelow(CHECKPOINT_GAP_MAX_MS));
     }
     const ringHash = hashRing(site.getNode(late).ownership);
     this.#snapshots.push({ name, ringHash, parts, values: this.#ledger.values });
@@ -163,7 +163,7 @@ export class BackupOperator {
       restored.every((id) => site.getNode(id).findProblems().unrestored.includes(missed)),
     );
     await this.#ledger.change("QUORUM");
-    await site.sleep(NOTICE_MS);
+    await site.world.sleep(NOTICE_MS);
     const extent = this.#flipCoin() ? "cluster" : "alone";
     await this.#changeStopped(missed, "restore", () => this.#restore(missed, snapshot, extent));
   }

@@ -59,15 +59,11 @@ export class Site {
     return this.#serving.get(id)!;
   }
 
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.world.scheduler.schedule(Math.max(0, ms) * 1000, resolve));
-  }
-
   /** Throws StuckError, as do the following methods. */
   async waitUntil(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
     for (const endMs = this.world.nowMs + WAIT_MAX_MS; !(await isDone());) {
       if (this.world.nowMs > endMs) throw new StuckError(`it takes too long until ${what}`);
-      await this.sleep(POLL_MS);
+      await this.world.sleep(POLL_MS);
     }
   }
 

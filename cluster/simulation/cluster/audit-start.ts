@@ -36,7 +36,7 @@ export class AuditStart {
     const world = this.#world;
     const limitMs = this.atMs + REBUILDS_MAX_MS;
     while (this.#listRebuilding().length > 0 && world.nowMs < limitMs) {
-      await new Promise<void>((resolve) => world.scheduler.schedule(POLL_MS * 1000, resolve));
+      await world.sleep(POLL_MS);
       this.atMs = Math.floor(world.nowMs);
     }
     this.overdue = this.#listRebuilding();

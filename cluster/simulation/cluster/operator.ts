@@ -42,7 +42,7 @@ export class Operator {
   /** Makes the changes in order, each no earlier than its planned time. */
   async applyChanges(changes: readonly PlannedRingChange[]): Promise<void> {
     for (const change of changes) {
-      await this.#sleep(Math.max(0, change.atMs - this.#world.nowMs));
+      await this.#world.sleep(change.atMs - this.#world.nowMs);
       await this.#applyChange(change);
       this.#world.counts.add("membership-change");
     }
@@ -68,11 +68,11 @@ export class Operator {
           node.changeRing({ ...buildChangeRequest(node, targetNodes), gone }),
         );
         if (isAccepted && abortAfterMs !== undefined) {
-          await this.#sleep(abortAfterMs);
+          await this.#world.sleep(abortAfterMs);
           if (await this.#abort()) return;
         }
       }
-      await this.#sleep(RETRY_MS);
+      await this.#world.sleep(RETRY_MS);
     }
   }
 
@@ -86,7 +86,7 @@ export class Operator {
         this.#world.probes.mark("a change of the ring was given up");
         return true;
       }
-      await this.#sleep(RETRY_MS);
+      await this.#world.sleep(RETRY_MS);
     }
   }
 
@@ -116,11 +116,7 @@ export class Operator {
         return false;
       },
     );
-    return Promise.race([succeeded, this.#sleep(REQUEST_TIMEOUT_MS).then(() => false)]);
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#world.scheduler.schedule(ms * 1000, resolve));
+    return Promise.race([succeeded, this.#world.sleep(REQUEST_TIMEOUT_MS).then(() => false)]);
   }
 }
 

@@ -54,7 +54,7 @@ interface SessionOptions {
   /** Returns an unused process number. */
   readonly nextProcess: () => number;
   /** The data centre of the client. Default: all nodes are equally near. */
-  readonly dc?: string;
+  readonly dc?: string | undefined;
   readonly overrides?: SessionOverrides;
 }
 
@@ -78,8 +78,8 @@ interface OperationResult extends Pick<SessionResponse, "answeredBy" | "coordina
   readonly details: Details;
 }
 
-/** The get of one key within a multi-key operation, while it has no response. */
-interface PendingGet {
+/** An operation without a response. A multi-key operation has one for the get of each key. */
+interface PendingOperation {
   readonly operation: PlannedOperation;
   readonly process: number;
   readonly call: number;
@@ -134,7 +134,7 @@ export class ClientSession {
     const call = this.#record("invoke", operation, invocation, this.#process);
     try {
       const result = await this.#execute(operation, invocation, requestSettings);
-      this.#recordCompletion(operation, result, { call, process: this.#process, requestSettings });
+      this.#recordCompletion({ operation, call, process: this.#process, requestSettings }, result);
       return true;
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
@@ -155,10 +155,7 @@ export class ClientSession {
   /** Sleeps in virtual time, for at least PAUSE_MIN_MS. */
   sleepUntil(ms: number): Promise<void> {
     const { world } = this.#options;
-    const delayMs = Math.max(PAUSE_MIN_MS, ms - world.nowMs);
-    return new Promise((resolve) => {
-      world.scheduler.schedule(delayMs * 1000, resolve);
-    });
+    return world.sleep(Math.max(PAUSE_MIN_MS, ms - world.nowMs));
   }
 
   /** Returns whether all keys were read. Each key's get ends with the page that covers it. */
@@ -167,7 +164,7 @@ export class ClientSession {
     requestSettings: SessionRequestSettings,
   ): Promise<boolean> {
     const { shape, nextProcess, multiKeyReads } = this.#options;
-    const pending = [operation.key, ...operation.alsoKeys!].map((key, i): PendingGet => {
+    const pending = [operation.key, ...operation.alsoKeys!].map((key, i): PendingOperation => {
       const keyOperation: PlannedOperation = { ...operation, key };
       const process = i === 0 ? this.#process : nextProcess();
       return {
@@ -212,7 +209,7 @@ export class ClientSession {
   }
 
   /** Returns whether the key was read. */
-  #completeGet({ entries, ...result }: MultiKeyPage, get: PendingGet): boolean {
+  #completeGet({ entries, ...result }: MultiKeyPage, get: PendingOperation): boolean {
     const { operation: keyOperation, process } = get;
     const entry = entries.find(({ key }) => key === keyOperation.key);
     if (entry?.error !== undefined) {
@@ -220,14 +217,14 @@ export class ClientSession {
       return false;
     }
     const details = this.#rememberRead(keyOperation.key, entry?.values ?? [], entry?.context);
-    this.#recordCompletion(keyOperation, { ...result, isOk: true, details }, get);
+    this.#recordCompletion(get, { ...result, isOk: true, details });
     return true;
   }
 
   #describeInvocation({ f, key, isBlind }: PlannedOperation): Details {
     if (f === "get") return { value: null };
     const context = isBlind === true ? undefined : this.#contexts.get(key);
-    const ctxIn = context === undefined ? {} : { ctxIn: toBase64(context) };
+    const ctxIn = context === undefined ? {} : { ctxIn: Buffer.from(context).toString("base64") };
     if (f === "delete") return { value: null, ...ctxIn };
     const { name, overrides } = this.#options;
     const seen = this.#seen.get(key) ?? [];
@@ -305,7 +302,7 @@ export class ClientSession {
     this.#seen.set(key, siblings);
     if (context === undefined) return { value, siblings };
     this.#contexts.set(key, context);
-    return { value, siblings, ctxOut: toBase64(context) };
+    return { value, siblings, ctxOut: Buffer.from(context).toString("base64") };
   }
 
   #encode(value: string): Uint8Array {
@@ -313,26 +310,12 @@ export class ClientSession {
   }
 
   #recordCompletion(
-    operation: PlannedOperation,
+    { operation, process, ...request }: PendingOperation,
     { isOk, details, answeredBy, coordinator, attempts }: OperationResult,
-    {
-      call,
-      process,
-      requestSettings,
-    }: { call: number; process: number; requestSettings: SessionRequestSettings },
   ): void {
-    const end = this.#record(isOk ? "ok" : "fail", operation, details, process);
-    const { answers: responses, dc } = this.#options;
-    responses?.push({
-      operation,
-      call,
-      completion: end,
-      answeredBy,
-      coordinator,
-      attempts,
-      requestSettings,
-      dc,
-    });
+    const completion = this.#record(isOk ? "ok" : "fail", operation, details, process);
+    const { answers, dc } = this.#options;
+    answers?.push({ ...request, operation, completion, answeredBy, coordinator, attempts, dc });
   }
 
   /** Appends an event to the history, and returns its index. */
@@ -350,10 +333,6 @@ export class ClientSession {
     world.traceClientAction(JSON.stringify(event));
     return index;
   }
-}
-
-function toBase64(context: Uint8Array): string {
-  return Buffer.from(context).toString("base64");
 }
 
 /** One response to a multi-key get, or one page of a scan. */

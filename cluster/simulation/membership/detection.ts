@@ -10,6 +10,7 @@
 // paper. The suspicion follows one period after that ping.
 
 import assert from "node:assert";
+import { mean } from "../../../engines/sum.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
 import { UNANSWERED_PROBE_LABEL } from "../../membership/prober.ts";
 import { resolveMembershipSettings, type SwimSettings } from "../../membership/settings.ts";
@@ -131,9 +132,6 @@ class StopSequence {
       this.#waits.length === this.#settings.stops,
       "every stopped member must have been suspected",
     );
-    const mean = (values: readonly number[]) => {
-      return values.reduce((sum, value) => sum + value, 0) / values.length;
-    };
     const pings = this.#waits.map((wait) => Math.max(1, Math.ceil(wait - 1)));
     return { firstPing: mean(pings), firstSuspicion: mean(this.#waits) };
   }

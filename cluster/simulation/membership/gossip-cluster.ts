@@ -247,7 +247,6 @@ export class GossipCluster {
   readonly world: World;
   readonly nodes: readonly NodeId[];
   readonly #processes = new Map<NodeId, MemberProcess>();
-  readonly #steps: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #joined = new Set<NodeId>();
   #wallMs: () => number = () => 0;
   #messages = 0;
@@ -301,13 +300,13 @@ export class GossipCluster {
     this.world.machines.get(node)!.kill();
   }
 
+  /** Must be called before `run`. */
   scheduleAt(atMs: number, run: () => void): void {
-    this.#steps.push({ atMs, run });
+    this.world.scheduler.schedule(atMs * 1000, run);
   }
 
   /** Runs the world, including the steps scheduled with `scheduleAt`. */
   async run(untilMs: number): Promise<void> {
-    for (const { atMs, run } of this.#steps) this.world.scheduler.schedule(atMs * 1000, run);
     await this.world.run(untilMs, 0);
     const [error] = this.world.errors;
     assert(error === undefined, `a member failed: ${error?.message}`);

@@ -91,19 +91,19 @@ async function operate(plan: ClusterPlan, site: Site, ledger: Ledger, random: Ra
   const isStrict = keyspace.quorum === "strict";
   // Requests at ALL and the removal of tombstones cannot go on while a node is taken for dead.
   site.world.probes.disableBuggify();
-  await site.sleep(BOOTSTRAP_END_MS);
+  await site.world.sleep(BOOTSTRAP_END_MS);
   ledger.connect(site.ring);
   for (const fault of plan.faults) {
     if (fault.kind !== "backup") continue;
     await ledger.change("ALL");
-    await site.sleep(Math.max(REAPING_MS, fault.atMs - site.world.nowMs));
+    await site.world.sleep(Math.max(REAPING_MS, fault.atMs - site.world.nowMs));
     await operator.perform(fault.action);
     const cause = `the action planned for ${describeFault(fault)}`;
     ledger.connect(site.ring);
     // A sloppy quorum promises nothing until all hints have arrived.
     if (isStrict) await ledger.probe(cause);
     await site.waitUntilWhole();
-    if (!isStrict) await site.sleep(HANDOFF_MS);
+    if (!isStrict) await site.world.sleep(HANDOFF_MS);
     await ledger.audit(cause);
     if (ledger.verdict.violations.length > 0) return;
   }

@@ -4,14 +4,14 @@
 import type { NodeId } from "../../runtime.ts";
 import type {
   FlakyFault,
-  NodeClogFault,
   NoiseFault,
   PartitionFault,
   RingFault,
   SimulatedFault,
 } from "./faults.ts";
+import { getFaultEndMs } from "./faults.ts";
 import type { SimulatedMachine } from "./machine.ts";
-import type { SimulatedNetwork } from "./network.ts";
+import type { LinkState, SimulatedNetwork } from "./network.ts";
 import type { Scheduler } from "./scheduler.ts";
 
 interface FaultTarget {
@@ -55,38 +55,19 @@ function scheduleAt({ scheduler }: FaultTarget, atMs: number, callback: () => vo
 }
 
 export function beginFault(target: FaultTarget, fault: SimulatedFault): void {
-  const { network } = target;
+  adjustEffect(target, fault, 1);
   switch (fault.kind) {
-    case "flaky":
-      addFlaky(target, fault, 1);
-      return;
-    case "partition":
-    case "ring":
-      adjustPartition(target, fault, 1);
-      return;
-    case "one-way":
-      network.link(fault.from, fault.to).oneWayCuts++;
+    case "clog":
+      clogLink(target.network.link(fault.from, fault.to), fault);
       return;
     case "clog-node":
-      clogNode(target, fault);
+      for (const link of listLinks(target, fault.node)) clogLink(link, fault);
       return;
     case "full-disk":
       getMachine(target, fault.node).limitDisk(fault.freeBytes);
       return;
     case "noise":
       sendNoise(target, fault);
-      return;
-    case "clog": {
-      const link = network.link(fault.from, fault.to);
-      const untilUs = (fault.atMs + fault.forMs) * 1000;
-      link.cloggedUntilUs = Math.max(link.cloggedUntilUs, untilUs);
-      return;
-    }
-    case "slow-node":
-      network.addSlowness(fault.node, fault.factor - 1);
-      return;
-    case "slow-disk":
-      for (const machine of target.machines.values()) machine.addDiskSlowness(fault.factor - 1);
       return;
     case "clock-jump":
       getMachine(target, fault.node).wallClock.jump(fault.byMs * 1000);
@@ -121,33 +102,14 @@ export function beginFault(target: FaultTarget, fault: SimulatedFault): void {
 export function revertFault(target: FaultTarget, fault: SimulatedFault): void {
   endFault(target, fault);
   if (fault.kind !== "clog-node") return;
-  for (const other of target.network.nodes) {
-    target.network.link(fault.node, other).cloggedUntilUs = 0;
-    target.network.link(other, fault.node).cloggedUntilUs = 0;
-  }
+  for (const link of listLinks(target, fault.node)) link.cloggedUntilUs = 0;
 }
 
 function endFault(target: FaultTarget, fault: SimulatedFault): void {
-  const { network } = target;
+  adjustEffect(target, fault, -1);
   switch (fault.kind) {
-    case "flaky":
-      addFlaky(target, fault, -1);
-      return;
-    case "partition":
-    case "ring":
-      adjustPartition(target, fault, -1);
-      return;
     case "full-disk":
       getMachine(target, fault.node).limitDisk(Number.POSITIVE_INFINITY);
-      return;
-    case "one-way":
-      network.link(fault.from, fault.to).oneWayCuts--;
-      return;
-    case "slow-node":
-      network.addSlowness(fault.node, 1 - fault.factor);
-      return;
-    case "slow-disk":
-      for (const machine of target.machines.values()) machine.addDiskSlowness(1 - fault.factor);
       return;
     case "kill-in-write":
     case "kill":
@@ -159,6 +121,28 @@ function endFault(target: FaultTarget, fault: SimulatedFault): void {
       return;
     case "blackout":
       for (const machine of target.machines.values()) machine.recover();
+  }
+}
+
+/** Adds (`by` = 1) or removes (-1) the effect of a fault whose effects add up. */
+function adjustEffect(target: FaultTarget, fault: SimulatedFault, by: 1 | -1): void {
+  const { network, machines } = target;
+  switch (fault.kind) {
+    case "flaky":
+      addFlaky(target, fault, by);
+      return;
+    case "partition":
+    case "ring":
+      adjustPartition(target, fault, by);
+      return;
+    case "one-way":
+      network.link(fault.from, fault.to).oneWayCuts += by;
+      return;
+    case "slow-node":
+      network.addSlowness(fault.node, by * (fault.factor - 1));
+      return;
+    case "slow-disk":
+      for (const machine of machines.values()) machine.addDiskSlowness(by * (fault.factor - 1));
   }
 }
 
@@ -207,15 +191,14 @@ function listDistantPairs({ order, reach }: RingFault): [NodeId, NodeId][] {
   return pairs;
 }
 
-/** Clogs all links to and from the node, including those of clients. */
-function clogNode({ network }: FaultTarget, { node, atMs, forMs }: NodeClogFault): void {
-  const untilUs = (atMs + forMs) * 1000;
-  for (const other of network.nodes) {
-    if (other === node) continue;
-    for (const link of [network.link(node, other), network.link(other, node)]) {
-      link.cloggedUntilUs = Math.max(link.cloggedUntilUs, untilUs);
-    }
-  }
+/** Returns all links to and from the node, including those of clients. */
+function listLinks({ network }: FaultTarget, node: NodeId): LinkState[] {
+  const others = network.nodes.filter((other) => other !== node);
+  return others.flatMap((other) => [network.link(node, other), network.link(other, node)]);
+}
+
+function clogLink(link: LinkState, fault: SimulatedFault): void {
+  link.cloggedUntilUs = Math.max(link.cloggedUntilUs, getFaultEndMs(fault) * 1000);
 }
 
 /** Sends malformed datagrams that begin like a message, spread over the duration of the fault. */

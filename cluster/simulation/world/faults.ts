@@ -48,7 +48,7 @@ interface ClogFault extends FaultPeriod {
 }
 
 /** Messages to and from this node arrive after the end of the fault. */
-export interface NodeClogFault extends FaultPeriod {
+interface NodeClogFault extends FaultPeriod {
   readonly kind: "clog-node";
   readonly node: NodeId;
 }

@@ -149,8 +149,7 @@ export async function runIsolated(work: () => Promise<void>): Promise<void> {
   const restorers: (() => void)[] = [];
   for (const { owner, names, prefix = "", isPure = () => false } of FORBIDDEN) {
     for (const name of names) {
-      const original = Reflect.getOwnPropertyDescriptor(owner, name);
-      if (original === undefined) continue; // Missing in older versions of Node.
+      const original = Reflect.getOwnPropertyDescriptor(owner, name)!;
       restorers.push(() => Reflect.defineProperty(owner, name, original));
       // Use `Reflect.get`, because some properties are getters that load their value lazily.
       const value = wrapForbidden(Reflect.get(owner, name), `${prefix}${name}`, isPure);

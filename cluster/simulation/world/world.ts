@@ -72,12 +72,10 @@ export class World {
   readonly faults: readonly SimulatedFault[];
   /** All events reported by nodes, in chronological order. */
   readonly nodeEvents: { readonly node: NodeId; readonly event: NodeEvent }[] = [];
-  readonly #allows: WorldOptions["allows"];
   #isEnded = false;
 
   constructor(options: WorldOptions) {
     const { random, nodes, faults, boot, standbyNodes = [], planted } = options;
-    this.#allows = options.allows;
     this.faults = faults;
     this.scheduler = new Scheduler(random.split("ties"));
     const networkRandom = random.split("network");
@@ -107,7 +105,10 @@ export class World {
       if (standbyNodes.includes(id)) machine.switchOff();
       this.machines.set(id, machine);
     }
-    this.#schedule(faults);
+    const onFault = (fault: SimulatedFault, phase: "begin" | "end"): void =>
+      this.#addToTrace(phase === "begin" ? FAULT_BEGINS : FAULT_ENDS, JSON.stringify(fault));
+    const { scheduler, network, machines } = this;
+    scheduleFaults({ scheduler, network, machines, onFault, allows: options.allows }, faults);
   }
 
   /** The number of started processes. */
@@ -117,6 +118,11 @@ export class World {
 
   get nowMs(): number {
     return this.scheduler.nowUs / 1000;
+  }
+
+  /** Resolves after `ms` of virtual time, or in another event if that is not positive. */
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.scheduler.schedule(Math.max(0, ms) * 1000, resolve));
   }
 
   /** Adds an action of a client to the trace. */
@@ -155,22 +161,6 @@ export class World {
   /** Ends `run` after this event. */
   end(): void {
     this.#isEnded = true;
-  }
-
-  #schedule(faults: readonly SimulatedFault[]): void {
-    scheduleFaults(
-      {
-        scheduler: this.scheduler,
-        network: this.network,
-        machines: this.machines,
-        allows: this.#allows,
-        onFault: (fault, phase) => {
-          const kind = phase === "begin" ? FAULT_BEGINS : FAULT_ENDS;
-          this.#addToTrace(kind, JSON.stringify(fault));
-        },
-      },
-      faults,
-    );
   }
 
   #addToTrace(kind: number, text: string): void {
