@@ -96,29 +96,15 @@ export function buildCausalHistory(
     keys.set(key, { key, size, ...collections });
   }
   const writesByPair = new Map<EventPair<HistoryEvent>, RecordedWrite>();
-  for (const { pair, isCall } of iterateInTimeOrder(pairs, events.length)) {
-    const key = keys.get(pair.invoke.key)!;
-    if (isCall) {
-      if (pair.invoke.f !== "get") writesByPair.set(pair, addWrite(key, pair));
-    } else if (pair.completion?.type === "ok") {
-      addResponse(key, pair, writesByPair.get(pair));
-    }
+  const pairsByPosition = new Map<number, EventPair<HistoryEvent>>();
+  for (const pair of pairs) pairsByPosition.set(pair.call, pair).set(pair.end, pair);
+  for (const [position, { type, f, key }] of events.entries()) {
+    const pair = pairsByPosition.get(position);
+    if (pair === undefined) continue;
+    if (type === "ok") addResponse(keys.get(key)!, pair, writesByPair.get(pair));
+    else if (f !== "get") writesByPair.set(pair, addWrite(keys.get(key)!, pair));
   }
   return keys;
-}
-
-function* iterateInTimeOrder(
-  pairs: readonly EventPair<HistoryEvent>[],
-  eventCount: number,
-): Generator<{ pair: EventPair<HistoryEvent>; isCall: boolean }> {
-  const calls = new Map(pairs.map((pair) => [pair.call, pair]));
-  const ends = new Map(pairs.map((pair) => [pair.end, pair]));
-  for (let position = 0; position < eventCount; position++) {
-    const call = calls.get(position);
-    if (call !== undefined) yield { pair: call, isCall: true };
-    const end = ends.get(position);
-    if (end !== undefined) yield { pair: end, isCall: false };
-  }
 }
 
 function addWrite(
@@ -240,6 +226,16 @@ export function findMissingWrite(
     if (!deletes.some(({ past, call }) => call < before && past.has(id))) return writes[id];
   }
   return undefined;
+}
+
+/** Maps the id of each overwritten write to an acknowledged write that had seen it. */
+export function mapOverwrittenWrites({ writes }: KeyHistory): Map<number, RecordedWrite> {
+  const successors = new Map<number, RecordedWrite>();
+  for (const write of writes) {
+    if (!write.isAcknowledged) continue;
+    for (const older of write.past.ids()) if (older !== write.id) successors.set(older, write);
+  }
+  return successors;
 }
 
 /** Describes a write for a message: `put "a:1" (line 3)`. */

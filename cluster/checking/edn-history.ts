@@ -4,7 +4,7 @@
 // Nemesis events are ignored.
 
 import { EdnKeyword, EdnMap, EdnOther, type EdnValue, readEdn } from "./edn.ts";
-import { HistoryError } from "./history.ts";
+import { createEmptyHistoryError, HistoryError } from "./history.ts";
 import {
   hasCheckedValue,
   type OperationName,
@@ -26,13 +26,7 @@ export function parseEdnHistory(text: string, isIndependent: boolean): RecordedH
     if (!Array.isArray(form)) addEvent(events, form, keys);
     else for (const inner of form) addEvent(events, inner, keys);
   }
-  if (forms.length === 0) {
-    throw new HistoryError(
-      "HISTORY_EMPTY",
-      1,
-      "the history is empty; check that the file is complete",
-    );
-  }
+  if (forms.length === 0) throw createEmptyHistoryError();
   // `failedCasRan` is false because here a failed cas never ran, so it proves no mismatch.
   return { events, failedCasRan: false, reusesProcesses: true, completionsRepeatValue: false };
 }

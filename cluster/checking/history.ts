@@ -80,6 +80,14 @@ export class HistoryError extends Error {
   }
 }
 
+export function createEmptyHistoryError(): HistoryError {
+  return new HistoryError(
+    "HISTORY_EMPTY",
+    1,
+    "the history is empty; check that the file is complete",
+  );
+}
+
 // The result type of all checkers: lost-writes.ts, siblings.ts, sessions.ts, regular.ts and others.
 
 export interface Violation {

@@ -11,9 +11,9 @@
 import {
   buildCausalHistory,
   describeWrite,
-  findMissingWrite,
   type KeyHistory,
   listEventNumbers,
+  mapOverwrittenWrites,
   type RecordedWrite,
   WriteSet,
 } from "./causality.ts";
@@ -66,7 +66,7 @@ function checkKey(history: KeyHistory, tally: Tally): void {
   for (const past of pasts) surviving.addAll(past);
   const acknowledged = history.writes.filter((write) => write.isAcknowledged);
   tally.operations += acknowledged.length;
-  const overwritten = findOverwritten(history, acknowledged);
+  const overwritten = mapOverwrittenWrites(history);
   for (const write of acknowledged) {
     if (write.value === null) {
       if (tally.options.mayStay !== true) checkDelete(history, write, states, tally);
@@ -78,15 +78,6 @@ function checkKey(history: KeyHistory, tally: Tally): void {
     if (lostAt.length === 0 && !isLostEverywhere) continue;
     tally.violations.push(createLossViolation(history.key, write, lostAt));
   }
-}
-
-/** Returns all writes in the causal past of another, acknowledged write. */
-function findOverwritten({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
-  const seen = new WriteSet(writes.length);
-  for (const { id, past } of acknowledged) {
-    for (const older of past.ids()) if (older !== id) seen.add(older);
-  }
-  return seen;
 }
 
 function isLost(
@@ -106,11 +97,8 @@ function isLost(
 }
 
 /** Whether the write is in neither `past` nor the causal past of any delete. */
-function isMissing(history: KeyHistory, { id }: RecordedWrite, past: WriteSet): boolean {
-  if (past.has(id)) return false;
-  const singleton = new WriteSet(history.writes.length);
-  singleton.add(id);
-  return findMissingWrite(history, singleton, past, Infinity) !== undefined;
+function isMissing({ deletes }: KeyHistory, { id }: RecordedWrite, past: WriteSet): boolean {
+  return !past.has(id) && !deletes.some((deletion) => deletion.past.has(id));
 }
 
 function checkDelete(

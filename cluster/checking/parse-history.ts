@@ -2,7 +2,7 @@
 
 import assert from "node:assert";
 import { parseEdnHistory } from "./edn-history.ts";
-import { HistoryError, type HistoryEvent } from "./history.ts";
+import { createEmptyHistoryError, HistoryError, type HistoryEvent } from "./history.ts";
 import { parseJepsenLog } from "./jepsen-log.ts";
 import {
   parseEventType,
@@ -71,13 +71,7 @@ function parseJsonlHistory(text: string): RecordedHistory {
     time = event.time ?? time;
     events.push(toRecordedEvent(event, line));
   }
-  if (events.length === 0) {
-    throw new HistoryError(
-      "HISTORY_EMPTY",
-      1,
-      "the history is empty; check that the file is complete",
-    );
-  }
+  if (events.length === 0) throw createEmptyHistoryError();
   // `failedCasRan` is false because here a failed cas never ran, so it proves no mismatch.
   return { events, failedCasRan: false, reusesProcesses: false, completionsRepeatValue: true };
 }

@@ -14,6 +14,7 @@ import {
   describeWrite,
   type KeyHistory,
   listEventNumbers,
+  mapOverwrittenWrites,
   type RecordedRead,
   type RecordedWrite,
 } from "./causality.ts";
@@ -81,16 +82,6 @@ function checkSet(
       add(`${names}, which overwrote it`, [write, successor]);
     }
   }
-}
-
-/** Maps the id of each overwritten write to an acknowledged write that had seen it. */
-function mapOverwrittenWrites({ writes }: KeyHistory): Map<number, RecordedWrite> {
-  const successors = new Map<number, RecordedWrite>();
-  for (const write of writes) {
-    if (!write.isAcknowledged) continue;
-    for (const older of write.past.ids()) if (older !== write.id) successors.set(older, write);
-  }
-  return successors;
 }
 
 function checkNoResurrection(
