@@ -26,7 +26,16 @@
 
 import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
-import { ByteReader, ByteWriter, type DecodeErrorFactory, NODE_BYTES_MAX } from "./bytes.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  type DecodeErrorFactory,
+  NODE_BYTES_MAX,
+  readBytes,
+  readFlag,
+  readOptional,
+  readUtf8,
+} from "./bytes.ts";
 
 export interface Field<Value> {
   /** Appends the value. The fields in this file reserve the buffer space that they need. */
@@ -102,11 +111,6 @@ function writeRawBytes(writer: ByteWriter, chunk: Uint8Array): void {
   writer.copy(chunk, 0, chunk.length);
 }
 
-function readRawBytes(reader: ByteReader, length: number): Uint8Array {
-  const start = reader.skip(length);
-  return reader.bytes.subarray(start, start + length);
-}
-
 /** An integer of 0 to 2^53 - 1. */
 export const integer: Field<number> = {
   write(writer, value) {
@@ -118,11 +122,7 @@ export const integer: Field<number> = {
 
 export const flag: Field<boolean> = {
   write: (writer, value) => integer.write(writer, value ? 1 : 0),
-  read(reader) {
-    const value = reader.number();
-    if (value > 1) reader.fail("a flag that is neither 0 nor 1");
-    return value === 1;
-  },
+  read: readFlag,
 };
 
 /** The name of a node or a cluster: 1 to 64 letters, digits and "._-". */
@@ -140,7 +140,7 @@ export const bytes: Field<Uint8Array> = {
     integer.write(writer, value.length);
     writeRawBytes(writer, value);
   },
-  read: (reader) => readRawBytes(reader, reader.number()),
+  read: readBytes,
 };
 
 /** An optional byte string, prefixed by its length plus one, or by 0 if it is absent. */
@@ -149,26 +149,15 @@ export const optionalBytes: Field<Uint8Array | undefined> = {
     integer.write(writer, value === undefined ? 0 : value.length + 1);
     if (value !== undefined) writeRawBytes(writer, value);
   },
-  read(reader) {
-    const length = reader.number();
-    return length === 0 ? undefined : readRawBytes(reader, length - 1);
-  },
+  read: readOptional,
 };
 
 const textEncoder = new TextEncoder();
-const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** UTF-8 text, prefixed by its length in bytes. */
 export const utf8: Field<string> = {
   write: (writer, value) => bytes.write(writer, textEncoder.encode(value)),
-  read(reader) {
-    const chunk = bytes.read(reader);
-    try {
-      return textDecoder.decode(chunk);
-    } catch {
-      return reader.fail("text that is not valid UTF-8");
-    }
-  },
+  read: readUtf8,
 };
 
 /**

@@ -90,7 +90,7 @@ describe("the membership codec", () => {
     [[1, 1, 1, 1, 77], "a membership message of unknown kind"],
     [[1, 255, 255, 255, 255, 16, 1, 1, 1], "cluster hash exceeds 32 bits"],
     [[1, 1, 1, 1, 11, 9], "unknown kind of member list"],
-    [[1, 1, 1, 1, 13, 2, 0], "a flag that is neither 0 nor 1"],
+    [[1, 1, 1, 1, 13, 2, 0], "a flag must be 0 or 1, got 2"],
     [[1, 1, 1, 1, 13, 1, 1, 127], "a node name that is empty, too long or truncated"],
     [[1, 1, 1, 1, 14, 1, 1, 42], "a node name with invalid characters"],
   ])("rejects the bytes %j", (bytes, message) => {
