@@ -11,6 +11,7 @@ import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
 import { fingerprintFiles, type IndexedData, IndexFolder } from "./repair/index/folder.ts";
 import type { Partition } from "./repair/index/key-index.ts";
 import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
+import type { ByteBudget } from "./repair/pacing.ts";
 import { InterruptiblePauses } from "./repair/pacing.ts";
 import { Completeness } from "./repair/rebuild/completeness.ts";
 import { Rebuild, salvageStores } from "./repair/rebuild/rebuild.ts";
@@ -41,8 +42,23 @@ const FOUNDING_WAIT_MS = 5000;
 /** Once another founder has responded, only a busy machine or a slow network delays the end. */
 const FOUNDING_BEGUN_WAIT_MS = 30_000;
 
-interface HostedStoreParts {
+/** What a node provides to all of its stores. */
+export interface StoreServices {
   readonly runtime: Runtime;
+  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
+  readonly send: (to: NodeId, message: Message) => void;
+  readonly watch: (work: Promise<unknown>) => void;
+  readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
+  /** Shared by all background transfers of the node. */
+  readonly budget: ByteBudget;
+  /** Undefined if the node does not consult its peers (node-parts.ts). */
+  readonly rollbacks: RollbackWatch | undefined;
+  readonly clocks: ClockWatch | undefined;
+  /** Whether a snapshot needs the node to keep all its records for now. */
+  readonly keepsRecords: () => boolean;
+}
+
+interface HostedStoreParts extends StoreServices {
   readonly keyspace: Keyspace;
   readonly topology: Topology;
   /** Whether the ring has never changed. */
@@ -51,15 +67,6 @@ interface HostedStoreParts {
   readonly repairs: Repairs | undefined;
   /** Returns the ring epoch under which anti-entropy compares replicas. */
   readonly epoch: () => number;
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  readonly send: (to: NodeId, message: Message) => void;
-  readonly watch: (work: Promise<unknown>) => void;
-  readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
-  /** Undefined if the node does not consult its peers (node-parts.ts). */
-  readonly rollbacks: RollbackWatch | undefined;
-  readonly clocks: ClockWatch | undefined;
-  /** Whether a snapshot needs the node to keep all its records for now. */
-  readonly keepsRecords: () => boolean;
 }
 
 /** The open components of a store, in the order in which they were opened. */

@@ -9,19 +9,17 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import type { Durability, Engine, MaybePromise } from "../engines/engine.ts";
+import type { MaybePromise } from "../engines/engine.ts";
 import { isCorruptionError } from "../engines/errors.ts";
+import type { StoreServices } from "./hosted-store.ts";
 import { HostedStore } from "./hosted-store.ts";
 import type { Keyspace } from "./keyspace.ts";
-import type { ClockWatch } from "./membership/clock-watch.ts";
 import { fitKeyspace } from "./node-engine.ts";
 import { KeyVoters } from "./ownership/key-voters.ts";
 import type { Ownership } from "./ownership/ownership.ts";
 import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import type { VoteStoreOptions } from "./ownership/planning.ts";
 import { RegisterStore } from "./register-store.ts";
-import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
-import type { ByteBudget } from "./repair/pacing.ts";
 import { type AntiEntropySettings, Repairs } from "./repair/repairs.ts";
 import { StoreFolder, VOTER_PATH } from "./repair/store-folder.ts";
 import {
@@ -35,30 +33,16 @@ import type { ServedKeyspace } from "./replication/coordinator.ts";
 import { HintStore, type HintStoreDeps } from "./replication/hint-store.ts";
 import type { LocalKeyspace } from "./replication/replica.ts";
 import { Topology, topologyOf } from "./replication/topology.ts";
-import type { RollbackWatch } from "./rollback/rollback-watch.ts";
-import type { NodeId, Runtime } from "./runtime.ts";
+import type { NodeId } from "./runtime.ts";
 import { PLAN_NAME } from "./snapshot/manifest.ts";
 import type { SnapshotSource } from "./snapshot/snapshot.ts";
-import type { Message } from "./wire/message.ts";
 
-interface HostingParts {
-  readonly runtime: Runtime;
+interface HostingParts extends StoreServices {
   readonly ownership: Ownership;
   readonly dir: string;
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  readonly send: (to: NodeId, message: Message) => void;
-  readonly watch: (work: Promise<unknown>) => void;
   /** Returns the future replicas of a vnode. If undefined, they follow from `ownership`. */
   readonly pending: ((vnode: number) => readonly NodeId[]) | undefined;
   readonly antiEntropy: AntiEntropySettings | false;
-  /** Shared by all background transfers of the node. */
-  readonly budget: ByteBudget;
-  /** Undefined if the node does not consult its peers (node-parts.ts). */
-  readonly rollbacks: RollbackWatch | undefined;
-  readonly clocks: ClockWatch | undefined;
-  /** Whether a snapshot needs the node to keep all its records for now. */
-  readonly keepsRecords: () => boolean;
-  readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
 }
 
 /**
@@ -284,7 +268,7 @@ export class Hosting {
   }
 
   async #openRegisters(keyspace: Keyspace): Promise<void> {
-    const { runtime, send, watch, openEngine, budget, rollbacks } = this.#parts;
+    const { runtime, watch } = this.#parts;
     const keyVoters = new KeyVoters(runtime, keyspace, this.#ownership);
     this.#voters.set(keyspace.name, keyVoters);
     const serve = (store: RegisterStore): void => {
@@ -297,7 +281,7 @@ export class Hosting {
         registers,
       });
     };
-    const parts = { runtime, keyspace, keyVoters, openEngine, send, watch, budget, rollbacks };
+    const parts = { ...this.#parts, keyspace, keyVoters };
     const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
       open: (folder, onFailure) => RegisterStore.open(parts, folder, onFailure),
       onReopened: (store) => {

@@ -1,28 +1,19 @@
 // The store of a linearizable keyspace, which hosting.ts opens and replaces.
 
 import path from "node:path";
-import type { Capabilities, Durability, Engine } from "../engines/engine.ts";
+import type { Capabilities } from "../engines/engine.ts";
 import { Registers } from "./consensus/registers.ts";
+import type { StoreServices } from "./hosted-store.ts";
 import type { Keyspace } from "./keyspace.ts";
 import type { KeyVoters } from "./ownership/key-voters.ts";
-import type { ByteBudget } from "./repair/pacing.ts";
 import { type StoreFolder, VOTER_PATH } from "./repair/store-folder.ts";
 import { EngineStore, type ManagedStore, type OnFailure } from "./repair/store-keeper.ts";
-import type { RollbackWatch } from "./rollback/rollback-watch.ts";
-import type { NodeId, Runtime } from "./runtime.ts";
 import type { SnapshotSource } from "./snapshot/snapshot.ts";
-import { Kind, type Message } from "./wire/message.ts";
+import { Kind } from "./wire/message.ts";
 
-interface RegisterStoreParts {
-  readonly runtime: Runtime;
+interface RegisterStoreParts extends StoreServices {
   readonly keyspace: Keyspace;
   readonly keyVoters: KeyVoters;
-  readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
-  readonly send: (to: NodeId, message: Message) => void;
-  readonly watch: (work: Promise<unknown>) => void;
-  /** Shared by all background transfers of the node. */
-  readonly budget: ByteBudget;
-  readonly rollbacks: RollbackWatch | undefined;
 }
 
 /**
@@ -46,19 +37,11 @@ export class RegisterStore implements ManagedStore {
 
   /** Opens the engine; registers are started later. Throws EngineError, and leaves nothing open. */
   static async open(
-    {
-      runtime,
-      keyspace,
-      keyVoters,
-      openEngine,
-      send,
-      watch,
-      budget,
-      rollbacks,
-    }: RegisterStoreParts,
+    parts: RegisterStoreParts,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<RegisterStore> {
+    const { runtime, keyspace, keyVoters, openEngine, send, watch, budget, rollbacks } = parts;
     const { name, durability } = keyspace;
     const stamps = rollbacks && { rollbacks, keyspace: name };
     const store = await EngineStore.open(

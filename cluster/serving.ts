@@ -75,7 +75,7 @@ export class Serving {
 
   constructor(parts: ServingParts) {
     this.#parts = parts;
-    const { runtime, ownership, send, onEvent, rollbacks, clocks } = parts;
+    const { runtime, ownership } = parts;
     const { dir, openEngine, watch, pending, antiEntropy = {}, upkeepBytesPerSecond } = parts.node;
     // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance. `watch`
     // supervises a background task: if the task rejects, the node stops.
@@ -86,21 +86,7 @@ export class Serving {
     this.#started = { wallMs: Math.floor(clock.wallMs()), atMs: clock.nowMs() };
     parts.liveness.onChange((node) => this.#changedAtMs.set(node, clock.nowMs()));
     this.#ownership = ownership;
-    this.hosting = new Hosting({
-      runtime,
-      ownership,
-      dir,
-      openEngine,
-      watch,
-      pending,
-      antiEntropy,
-      budget,
-      rollbacks,
-      clocks,
-      keepsRecords: parts.keepsRecords,
-      send,
-      onEvent,
-    });
+    this.hosting = new Hosting({ ...parts, dir, openEngine, watch, pending, antiEntropy, budget });
   }
 
   /** Opens the stores. Throws EngineError and ClusterError. */
@@ -291,9 +277,7 @@ class Maintenance {
   /** Starts maintenance. Call it once all keyspaces are being served. */
   start(ownership: Ownership): void {
     this.#hintDelivery.start();
-    this.#transfers.adopt(ownership);
-    this.#handoff?.adopt(ownership);
-    this.#reaper?.adopt(ownership);
+    this.adopt(ownership);
   }
 
   /** Switches to a new ring. */
