@@ -309,7 +309,7 @@ export class ClusterClient {
         aloneMs,
       };
       const message = { ...header, kind: Kind.put, ...change, consistency, wantsValues };
-      return this.#begin(routes, message, consistency, toWriteResult);
+      return this.#begin(routes, message, consistency, toGetResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -402,16 +402,8 @@ export interface ScanPage extends BaseResult {
   readonly next: Uint8Array | undefined;
 }
 
+/** Also converts the response to a write, which has the same fields. */
 function toGetResult(response: FinalResponse, attempts: number, coordinator: NodeId): GetResult {
-  const { values, context, answeredBy } = response as AnswerMessage;
-  return { values, context, answeredBy, coordinator, attempts };
-}
-
-function toWriteResult(
-  response: FinalResponse,
-  attempts: number,
-  coordinator: NodeId,
-): WriteResult {
   const { values, context, answeredBy } = response as AnswerMessage;
   return { values, context, answeredBy, coordinator, attempts };
 }

@@ -2,7 +2,8 @@
 // the consistency level are set per request (replication/consistency.ts).
 
 import { DURABILITIES, type Durability, KEY_BYTES_MAX } from "../engines/engine.ts";
-import { ClusterError } from "./errors.ts";
+import { sum } from "../engines/sum.ts";
+import { createSettingsError } from "./errors.ts";
 import type { ReplicationRule } from "./ring/nodes.ts";
 import type { PolicyName } from "./versioning/policy.ts";
 import { NODE_BYTES_MAX, NODE_NAME } from "./wire/bytes.ts";
@@ -43,10 +44,6 @@ export type Keyspace = Required<KeyspaceSettings>;
 
 /** A request may contact twice this many nodes, counting fallback nodes and pending replicas. */
 const REPLICAS_MAX = 16;
-const SETTINGS: ReadonlySet<string> = new Set([
-  ...["name", "replicas", "conflicts", "quorum", "durability", "siblingsMax", "requestMemory"],
-  ...["keyBytesMax", "valueBytesMax"],
-]);
 
 /**
  * The longest key of any cluster. It leaves space for the two names of a hint. Nodes of different
@@ -56,69 +53,77 @@ export const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
 /** A value must fit into every engine together with its version metadata and record header. */
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 
+const DEFAULTS = {
+  conflicts: "dvv",
+  quorum: "strict",
+  durability: "group",
+  siblingsMax: 100,
+  requestMemory: 3,
+  keyBytesMax: KEY_LENGTH_MAX,
+  valueBytesMax: VALUE_BYTES_MAX,
+} as const;
+const SETTINGS: ReadonlySet<string> = new Set(["name", "replicas", ...Object.keys(DEFAULTS)]);
+
 /** Checks the settings and adds the defaults. @throws ClusterError CLUSTER_SETTINGS */
 export function createKeyspace(settings: KeyspaceSettings): Keyspace {
-  const keyspace: Keyspace = {
-    conflicts: "dvv",
-    quorum: "strict",
-    durability: "group",
-    siblingsMax: 100,
-    requestMemory: 3,
-    keyBytesMax: KEY_LENGTH_MAX,
-    valueBytesMax: VALUE_BYTES_MAX,
-    ...settings,
-  };
-  const { name, conflicts, quorum, durability } = keyspace;
-  if (!NODE_NAME.test(name)) {
-    throw createSettingsError(
-      name,
-      'the name must be 1 to 64 letters, digits or characters from "._-"',
-    );
+  const keyspace: Keyspace = { ...DEFAULTS, ...settings };
+  const problem =
+    checkEachSetting(keyspace) ?? checkReplicaCounts(keyspace) ?? checkVoting(keyspace);
+  if (problem === undefined) return keyspace;
+  throw createSettingsError(`keyspace ${JSON.stringify(keyspace.name)}: ${problem}`);
+}
+
+/** Like the checks below, returns the first problem, if there is one. */
+function checkEachSetting(keyspace: Keyspace): string | undefined {
+  if (!NODE_NAME.test(keyspace.name)) {
+    return 'the name must be 1 to 64 letters, digits or characters from "._-"';
   }
-  checkOneOf(name, "conflicts", conflicts, CONFLICT_MODES);
-  checkOneOf(name, "quorum", quorum, ["strict", "sloppy"]);
-  checkOneOf(name, "durability", durability, DURABILITIES);
-  checkRange(name, "siblingsMax", keyspace.siblingsMax, 1, 10_000);
-  checkRange(name, "requestMemory", keyspace.requestMemory, 0, 1000);
-  checkRange(name, "keyBytesMax", keyspace.keyBytesMax, 1, KEY_LENGTH_MAX);
-  checkRange(name, "valueBytesMax", keyspace.valueBytesMax, 0, VALUE_BYTES_MAX);
-  for (const setting of Object.keys(settings)) {
-    if (SETTINGS.has(setting)) continue;
-    throw createSettingsError(
-      name,
-      `unknown setting ${JSON.stringify(setting)}; check its spelling`,
-    );
+  const unknown = Object.keys(keyspace).find((setting) => !SETTINGS.has(setting));
+  if (unknown !== undefined)
+    return `unknown setting ${JSON.stringify(unknown)}; check its spelling`;
+  return (
+    checkOneOf("conflicts", keyspace.conflicts, CONFLICT_MODES) ??
+    checkOneOf("quorum", keyspace.quorum, ["strict", "sloppy"]) ??
+    checkOneOf("durability", keyspace.durability, DURABILITIES) ??
+    checkRange("siblingsMax", keyspace.siblingsMax, 1, 10_000) ??
+    checkRange("requestMemory", keyspace.requestMemory, 0, 1000) ??
+    checkRange("keyBytesMax", keyspace.keyBytesMax, 1, KEY_LENGTH_MAX) ??
+    checkRange("valueBytesMax", keyspace.valueBytesMax, 0, VALUE_BYTES_MAX)
+  );
+}
+
+function checkReplicaCounts({ replicas }: Keyspace): string | undefined {
+  for (const [dc, count] of Object.entries(replicas)) {
+    const setting = `the number of replicas in data centre ${dc}`;
+    const problem = checkRange(setting, count, 0, REPLICAS_MAX);
+    if (problem !== undefined) return problem;
   }
-  let n = 0;
-  for (const [dc, replicas] of Object.entries(keyspace.replicas)) {
-    checkRange(name, `the number of replicas in data centre ${dc}`, replicas, 0, REPLICAS_MAX);
-    n += replicas;
-  }
-  if (n < 1)
-    throw createSettingsError(
-      name,
-      "no replicas are configured; set at least one replica in one data centre",
-    );
-  if (n > REPLICAS_MAX)
-    throw createSettingsError(
-      name,
-      `the total number of replicas must be at most ${REPLICAS_MAX}, got ${n}`,
-    );
-  if (conflicts !== "linearizable") return keyspace;
+  const n = sum(Object.values(replicas));
+  if (n < 1) return "no replicas are configured; set at least one replica in one data centre";
+  if (n <= REPLICAS_MAX) return undefined;
+  return `the total number of replicas must be at most ${REPLICAS_MAX}, got ${n}`;
+}
+
+function checkVoting({ conflicts, quorum, durability }: Keyspace): string | undefined {
+  if (conflicts !== "linearizable") return undefined;
   if (quorum === "sloppy") {
-    throw createSettingsError(
-      name,
-      "a linearizable keyspace requires strict quorums, because fallback nodes cannot vote",
-    );
+    return "a linearizable keyspace requires strict quorums, because fallback nodes cannot vote";
   }
-  if (durability === "memory" || durability === "os") {
-    throw createSettingsError(
-      name,
-      "a linearizable keyspace requires durability group or sync, so that votes survive a " +
-        `power loss, got ${durability}`,
-    );
-  }
-  return keyspace;
+  if (durability === "group" || durability === "sync") return undefined;
+  return (
+    "a linearizable keyspace requires durability group or sync, so that votes survive a " +
+    `power loss, got ${durability}`
+  );
+}
+
+function checkOneOf(setting: string, value: string, allowed: readonly string[]) {
+  if (allowed.includes(value)) return undefined;
+  return `${setting} must be one of ${allowed.join(", ")}, got ${JSON.stringify(value)}`;
+}
+
+function checkRange(setting: string, value: number, min: number, max: number) {
+  if (Number.isInteger(value) && value >= min && value <= max) return undefined;
+  return `${setting} is ${value}: use an integer from ${min} to ${max}`;
 }
 
 /** Returns the largest N per data centre, since all keyspaces share one ring. */
@@ -129,28 +134,6 @@ export function computeMaxReplicas(keyspaces: readonly Keyspace[]): ReplicationR
       maxReplicas[dc] = Math.max(maxReplicas[dc] ?? 0, count);
   }
   return maxReplicas;
-}
-
-function checkOneOf(
-  name: string,
-  setting: string,
-  value: string,
-  allowed: readonly string[],
-): void {
-  if (allowed.includes(value)) return;
-  throw createSettingsError(
-    name,
-    `${setting} must be one of ${allowed.join(", ")}, got ${JSON.stringify(value)}`,
-  );
-}
-
-function checkRange(name: string, setting: string, value: number, min: number, max: number): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw createSettingsError(name, `${setting} is ${value}: use an integer from ${min} to ${max}`);
-}
-
-function createSettingsError(name: string, problem: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", `keyspace ${JSON.stringify(name)}: ${problem}`);
 }
 
 /**

@@ -32,6 +32,7 @@
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
+import { pause } from "../repair/pacing.ts";
 import type { Runtime } from "../runtime.ts";
 import { toMapKey } from "../wire/bytes.ts";
 import type { Acceptor, RecordTable } from "./acceptor.ts";
@@ -111,7 +112,7 @@ export class Sweep {
     await records.allSettled();
     while (!this.#coversAllKeys()) {
       this.#busyReason = CATCHING_UP_REASON;
-      await this.#pause();
+      await pause(this.#parts.runtime, RETRY_MS);
       if (this.#generation !== generation) return;
     }
     let read = 0;
@@ -165,7 +166,7 @@ export class Sweep {
     while (this.#generation === generation) {
       const page = await this.#readPage(after);
       if (page === undefined) {
-        await this.#pause();
+        await pause(this.#parts.runtime, RETRY_MS);
         continue;
       }
       await visit(page.keys);
@@ -197,14 +198,7 @@ export class Sweep {
         if (!(error instanceof ClusterError)) throw error;
         this.#parts.runtime.probes.mark("consensus reads a key again to hand it over");
       }
-      await this.#pause();
+      await pause(this.#parts.runtime, RETRY_MS);
     }
-  }
-
-  #pause(): Promise<void> {
-    const { timers } = this.#parts.runtime;
-    return new Promise((resolve) => {
-      timers.after(RETRY_MS, resolve);
-    });
   }
 }

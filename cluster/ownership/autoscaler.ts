@@ -15,6 +15,7 @@ import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
+import { computeMaxReplicas } from "../keyspace.ts";
 import type { RingNode } from "../ring/nodes.ts";
 import type { NodeClock, NodeId, NodeProbes, Runtime } from "../runtime.ts";
 import {
@@ -275,9 +276,9 @@ class Scaler {
       if (!settings.isDryRun) await this.#machines.retireIdle(listRingNodes(ownership), reports);
       // The measured load still reflects the previous ring.
       if (sinceMs < settings.smoothingMs) return;
-      for (const [dc, replicas] of this.#computeMaxReplicasByDc()) {
+      for (const [dc, replicas] of Object.entries(computeMaxReplicas(this.#parts.keyspaces))) {
         const members = ownership.ring.nodes.filter((node) => node.dc === dc);
-        if (members.length === 0) continue;
+        if (replicas === 0 || members.length === 0) continue;
         const decision = this.#decide(ownership.epoch, { dc, members, replicas }, reports);
         if (decision.action === "none" || settings.isDryRun) continue;
         await this.#carryOut(ownership, dc, decision, reports);
@@ -289,17 +290,6 @@ class Scaler {
       const { message } = error;
       this.#parts.onEvent({ kind: "scaling-failed", atMs: runtime.clock.nowMs(), message });
     }
-  }
-
-  /** The highest replica count of any keyspace, by data centre. */
-  #computeMaxReplicasByDc(): Map<string, number> {
-    const maxReplicas = new Map<string, number>();
-    for (const { replicas } of this.#parts.keyspaces) {
-      for (const [dc, count] of Object.entries(replicas)) {
-        if (count > 0) maxReplicas.set(dc, Math.max(count, maxReplicas.get(dc) ?? 0));
-      }
-    }
-    return maxReplicas;
   }
 
   #decide(
