@@ -275,17 +275,13 @@ interface Token {
 }
 
 /**
- * Metadata key for the hash of the token file as is. Releases up to 0.1.0 support only this proof.
- */
-const PROOF = "ringbench-proof";
-/**
  * Metadata key for the hash of the token file without trailing whitespace on its lines, so that
  * CRLF line endings do not matter.
  */
 const PROOF_OF_LINES = "ringbench-proof-of-lines";
 
 export class Access {
-  /** The proofs of cluster membership that this node sends to other nodes. */
+  /** The proof of cluster membership that this node sends to other nodes. */
   readonly secrets: Secrets;
   readonly #tokens: readonly Token[] | undefined;
   readonly #hasCertificates: boolean;
@@ -299,7 +295,7 @@ export class Access {
     this.#tokens = tokens === undefined ? undefined : parseTokens(tokens);
     this.#hasCertificates = hasCertificates;
     const needsNoProof = hasCertificates || tokens === undefined;
-    this.secrets = needsNoProof ? {} : computeProofs(tokens);
+    this.secrets = needsNoProof ? {} : { [PROOF_OF_LINES]: computeProof(tokens) };
   }
 
   /**
@@ -336,12 +332,10 @@ export class Access {
   }
 
   #checkProof({ metadata }: Caller): EndStatus | undefined {
-    const proofs = Object.entries(this.secrets);
-    const matches = proofs.map(([name, expected]) => {
-      const [given = ""] = metadata.get(name);
-      return timingSafeEqual(sha256(String(given)), sha256(expected));
-    });
-    if (proofs.length === 0 || matches.includes(true)) return undefined;
+    const expected = this.secrets[PROOF_OF_LINES];
+    if (expected === undefined) return undefined;
+    const [given = ""] = metadata.get(PROOF_OF_LINES);
+    if (timingSafeEqual(sha256(String(given)), sha256(expected))) return undefined;
     const details =
       "the caller is not a node of this cluster: use the same token file on all nodes";
     return { code: status.UNAUTHENTICATED, details };
@@ -363,14 +357,13 @@ export class Access {
   }
 }
 
-function computeProofs(tokens: string): Secrets {
+function computeProof(tokens: string): string {
   const lines = tokens
     .trimEnd()
     .split("\n")
     .map((line) => line.trimEnd());
   // The prefix is a fixed label for domain separation, and must be the same on all nodes.
-  const computeProof = (text: string) => sha256(`of a node\n${text}`).toString("hex");
-  return { [PROOF]: computeProof(tokens), [PROOF_OF_LINES]: computeProof(lines.join("\n")) };
+  return sha256(`of a node\n${lines.join("\n")}`).toString("hex");
 }
 
 function getCertificateSubject(caller: Caller): { readonly CN?: string; readonly OU?: string } {

@@ -57,10 +57,10 @@ describe("the proof of cluster membership that a node sends", () => {
   };
   const acceptsProof = (ownTokens: string, other: Readonly<Record<string, string>>): boolean =>
     new Access(ownTokens, false).checkNode(createNodeCaller(other), "n2") === undefined;
-  /** Returns the proof that release 0.1.0 sends, which is the only one that it accepts. */
-  const computeLegacyProof = (tokens: string) => {
-    const hash = createHash("sha256").update(`of a node\n${tokens}`);
-    return { "ringbench-proof": hash.digest("hex") };
+  /** The proofs that nodes of commit a7e8d31 send. They accept either of them. */
+  const computeEarlierProofs = (tokens: string) => {
+    const hash = (text: string) => createHash("sha256").update(`of a node\n${text}`).digest("hex");
+    return { "ringbench-proof": hash(tokens), "ringbench-proof-of-lines": hash(TOKENS.trimEnd()) };
   };
   const EQUIVALENT_FILES = [
     TOKENS,
@@ -77,9 +77,10 @@ describe("the proof of cluster membership that a node sends", () => {
     expect(acceptsProof(TOKENS, {})).toBe(false);
   });
 
-  test.each(EQUIVALENT_FILES)("is compatible with release 0.1.0 for the file %j", (tokens) => {
-    expect(new Access(tokens, false).secrets).toMatchObject(computeLegacyProof(tokens));
-    expect(acceptsProof(tokens, computeLegacyProof(tokens))).toBe(true);
+  test.each(EQUIVALENT_FILES)("is compatible with commit a7e8d31 for the file %j", (tokens) => {
+    const { "ringbench-proof": _, ...accepted } = computeEarlierProofs(tokens);
+    expect(new Access(tokens, false).secrets).toEqual(accepted);
+    expect(acceptsProof(tokens, computeEarlierProofs(tokens))).toBe(true);
   });
 
   test("can be forged by a client only if the file has at most one token", () => {
