@@ -50,9 +50,10 @@ import assert from "node:assert";
 import path from "node:path";
 import { createUnknownFormatError, type EngineError, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
+import { makeFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import type { NodeId, RandomStream, Runtime } from "../runtime.ts";
+import { readStateFile } from "../state-file.ts";
 import { decodeAs, encodeAs, flag, integer, list, nodeName, record } from "../wire/description.ts";
 import type { DiskRegister, Electorate } from "./electorate.ts";
 import type { DiskMessage } from "./vote-messages.ts";
@@ -402,12 +403,7 @@ export class VoterFile {
   /** Loads the file and returns its disk id, or undefined if there is no valid file. */
   #read(): number | undefined {
     const file = this.#getPath();
-    let bytes: Uint8Array | undefined;
-    try {
-      bytes = readReplaced(this.#files, this.#dir, VOTER_FILE);
-    } catch (error) {
-      throw ioError(error, "cannot read the voter file", file);
-    }
+    const bytes = readStateFile(this.#files, file, "the voter file");
     if (bytes === undefined || bytes.length <= HEADER_BYTES) return undefined;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const body = bytes.subarray(HEADER_BYTES);

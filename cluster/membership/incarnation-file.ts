@@ -16,9 +16,9 @@
 import path from "node:path";
 import { createUnknownFormatError, EngineError, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { makeFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import type { NodeId } from "../runtime.ts";
+import { writeStateFile } from "../state-file.ts";
 
 const FILE_NAME = "INCARNATION";
 const MAGIC = 0x4e496272;
@@ -69,12 +69,7 @@ export class IncarnationFile {
     view.setUint32(8, hashName(node), true);
     view.setFloat64(16, leaseEnd, true);
     view.setUint32(CHECKSUM_OFFSET, checksumBytes(bytes.subarray(0, CHECKSUM_OFFSET), 0), true);
-    try {
-      makeFolder(files, dir);
-      replaceFile(files, dir, FILE_NAME, bytes);
-    } catch (error) {
-      throw ioError(error, "cannot write the incarnation file", path.join(dir, FILE_NAME));
-    }
+    writeStateFile(files, path.join(dir, FILE_NAME), "the incarnation file", bytes);
     return leaseEnd;
   }
 

@@ -10,14 +10,14 @@
 //      ready to take over data.
 
 import path from "node:path";
-import { EngineError, ioError } from "../../engines/errors.ts";
+import { EngineError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { computeMaxReplicas } from "../keyspace.ts";
 import type { RingNode } from "../ring/nodes.ts";
 import type { NodeClock, NodeId, NodeProbes, Runtime } from "../runtime.ts";
+import { readStateFile, writeStateFile } from "../state-file.ts";
 import {
   type AutoscaleEvent,
   type CapacityNeed,
@@ -405,18 +405,14 @@ const DISMISSAL_FILE = "DISMISSED";
 
 class Dismissal {
   readonly #files: FileSystem;
-  readonly #dir: string;
+  readonly #file: string;
   #isRecorded: boolean;
 
   /** Throws EngineError. */
   constructor(files: FileSystem, dir: string) {
     this.#files = files;
-    this.#dir = dir;
-    try {
-      this.#isRecorded = readReplaced(files, dir, DISMISSAL_FILE) !== undefined;
-    } catch (error) {
-      throw ioError(error, "cannot read the dismissal marker", path.join(dir, DISMISSAL_FILE));
-    }
+    this.#file = path.join(dir, DISMISSAL_FILE);
+    this.#isRecorded = readStateFile(files, this.#file, "the dismissal marker") !== undefined;
   }
 
   get isRecorded(): boolean {
@@ -426,16 +422,7 @@ class Dismissal {
   /** Records the dismissal durably. Throws EngineError. */
   record(): void {
     if (this.#isRecorded) return;
-    try {
-      makeFolder(this.#files, this.#dir);
-      replaceFile(this.#files, this.#dir, DISMISSAL_FILE, new Uint8Array(0));
-    } catch (error) {
-      throw ioError(
-        error,
-        "cannot write the dismissal marker",
-        path.join(this.#dir, DISMISSAL_FILE),
-      );
-    }
+    writeStateFile(this.#files, this.#file, "the dismissal marker", new Uint8Array(0));
     this.#isRecorded = true;
   }
 }

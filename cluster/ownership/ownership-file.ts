@@ -11,10 +11,10 @@
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import { ClusterError } from "../errors.ts";
 import { RingError } from "../ring/ring-error.ts";
+import { readStateFile, writeStateFile } from "../state-file.ts";
 import {
   decodeIntroduction,
   describeKeyspaceDifference,
@@ -46,12 +46,7 @@ export class OwnershipFile {
    */
   read(): Ownership | undefined {
     const file = path.join(this.#dir, OWNERSHIP_FILE_NAME);
-    let bytes: Uint8Array | undefined;
-    try {
-      bytes = readReplaced(this.#files, this.#dir, OWNERSHIP_FILE_NAME);
-    } catch (error) {
-      throw ioError(error, "cannot read the ownership file", file);
-    }
+    const bytes = readStateFile(this.#files, file, "the ownership file");
     if (bytes === undefined) return undefined;
     const text = extractVerifiedText(bytes);
     try {
@@ -72,16 +67,8 @@ export class OwnershipFile {
   write(ownership: Ownership): void {
     const text = `${encodeOwnership(ownership)}\n${encodeIntroduction(this.#introduction)}`;
     const bytes = new TextEncoder().encode(`${formatChecksum(text)} ${text}`);
-    try {
-      makeFolder(this.#files, this.#dir);
-      replaceFile(this.#files, this.#dir, OWNERSHIP_FILE_NAME, bytes);
-    } catch (error) {
-      throw ioError(
-        error,
-        "cannot write the ownership file",
-        path.join(this.#dir, OWNERSHIP_FILE_NAME),
-      );
-    }
+    const file = path.join(this.#dir, OWNERSHIP_FILE_NAME);
+    writeStateFile(this.#files, file, "the ownership file", bytes);
   }
 
   #parse(text: string): Ownership {

@@ -17,16 +17,17 @@
 //  I3. A generation is durable before the node tells others of it.
 
 import path from "node:path";
-import { ignoreIoErrors, ioError } from "../../engines/errors.ts";
+import { ignoreIoErrors } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
-import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
+import { readStateFile, writeStateFile } from "../state-file.ts";
 import { PEERS_FOLDER } from "./peer-stamps.ts";
 import { decodeChecked, encodeChecked } from "./slot-file.ts";
 import type { Generation } from "./stamp.ts";
 
 /** It is in the folder `peers`, because the restore of an earlier release deletes that folder. */
 const FILE = "GENERATION";
+const SUBJECT = "the generation of the node";
 /** Limits the syncs that `metAtMs` costs. */
 const MET_INTERVAL_MS = 60_000;
 /** For this long, a node gives up a generation that it has merely adopted. */
@@ -55,24 +56,13 @@ export type RestoreEvidence = "missed" | "shared" | "unknown";
 
 /** Returns undefined if the file is missing or damaged. Throws EngineError. */
 export function readGeneration(files: FileSystem, nodeDir: string): NodeGeneration | undefined {
-  const dir = path.join(nodeDir, PEERS_FOLDER);
-  try {
-    const bytes = readReplaced(files, dir, FILE);
-    return bytes && (decodeChecked(bytes) as NodeGeneration | undefined);
-  } catch (error) {
-    throw ioError(error, "cannot read the generation of the node", path.join(dir, FILE));
-  }
+  const bytes = readStateFile(files, path.join(nodeDir, PEERS_FOLDER, FILE), SUBJECT);
+  return bytes && (decodeChecked(bytes) as NodeGeneration | undefined);
 }
 
 /** Throws EngineError. */
 export function writeGeneration(files: FileSystem, nodeDir: string, content: NodeGeneration): void {
-  const dir = path.join(nodeDir, PEERS_FOLDER);
-  try {
-    makeFolder(files, dir);
-    replaceFile(files, dir, FILE, encodeChecked(content));
-  } catch (error) {
-    throw ioError(error, "cannot save the generation of the node", path.join(dir, FILE));
-  }
+  writeStateFile(files, path.join(nodeDir, PEERS_FOLDER, FILE), SUBJECT, encodeChecked(content));
 }
 
 /** Returns a time for a restore that is later than all earlier ones, even if the clock is wrong. */
