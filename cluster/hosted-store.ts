@@ -33,8 +33,6 @@ import { createPolicy } from "./versioning/policy.ts";
 import { ReplicaVersions } from "./versioning/replica-versions.ts";
 import { Kind, type Message } from "./wire/message.ts";
 
-/** A read is not hedged if the delay would be longer. */
-const HEDGE_DELAY_MAX_MS = 1000;
 const INDEX_POLL_MS = 100;
 const FOUNDING_POLL_MS = 10;
 /** A majority of the founders goes on without the rest after 3 s (repair/rebuild/rebuild.ts). */
@@ -136,7 +134,6 @@ export class HostedStore {
     const indexOption = repair === undefined ? {} : { index: repair.index };
     const replica = new Replica({ engine, versions, policy, clock, probes, stamp, ...indexOption });
     repair?.serve(replica);
-    const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
     // Dropping a copy counts as a transfer, which the tombstone reaper must take into account
     // (repair/tombstones/witness.ts).
     const onKeySent = (key: Uint8Array): void => {
@@ -154,7 +151,7 @@ export class HostedStore {
       replica,
       ...indexOption,
       policy,
-      hedges,
+      hedges: new HedgeBudget(),
       onDroppingCopy: onKeySent,
       keepsRecords: parts.keepsRecords,
       retryWindowMs,

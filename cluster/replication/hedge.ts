@@ -7,10 +7,10 @@
 //  2. A request that takes longer than the quantile may be hedged. Normally few requests do.
 //  3. When all replicas slow down, many requests exceed the quantile, and hedges would add to the
 //     load. Each request therefore earns only a fraction of a hedge, only a few hedges can be saved
-//     up, and nothing is hedged if the delay would exceed `delayMaxMs`.
+//     up, and nothing is hedged if the delay would exceed DELAY_MAX_MS.
 //
 // Invariants:
-//  I1. The number of hedges never exceeds `sharePercentMax` percent of the recorded requests.
+//  I1. The number of hedges never exceeds SHARE_PERCENT percent of the recorded requests.
 //  I2. The buckets count each latency in the sliding window exactly once.
 
 import assert from "node:assert";
@@ -24,6 +24,14 @@ const SAMPLES_MIN = 100;
 const REFRESH_SAMPLES = 32;
 /** The maximum number of hedges that can be saved up. */
 const BURST = 10;
+/** The maximum percentage of requests that are hedged. */
+const SHARE_PERCENT = 5;
+/** The latency quantile above which a request is slow. */
+const QUANTILE = 0.99;
+/** The minimum delay before a hedge. */
+const DELAY_MIN_MS = 1;
+/** If the delay would be longer than this, there is no hedge. */
+const DELAY_MAX_MS = 1000;
 
 /** A latency's bucket is given by its leading bits in units of 1/64 ms: eight per power of two. */
 const UNITS_PER_MS = 64;
@@ -31,22 +39,7 @@ const BUCKET_BITS = 3;
 const UNITS_MAX = 2 ** 31 - 1;
 const BUCKETS = (31 - BUCKET_BITS + 1) << BUCKET_BITS;
 
-export interface HedgeOptions {
-  /** The maximum percentage of requests that are hedged: above 0 and at most 100. Default: 5. */
-  readonly sharePercentMax?: number;
-  /** The latency quantile above which a request is slow: above 0 and below 1. Default: 0.99. */
-  readonly quantile?: number;
-  /** The minimum delay before a hedge, in ms; default 1. */
-  readonly delayMinMs?: number;
-  /** If the delay would be longer than this, there is no hedge. */
-  readonly delayMaxMs: number;
-}
-
 export class HedgeBudget {
-  readonly #sharePercent: number;
-  readonly #quantile: number;
-  readonly #delayMinMs: number;
-  readonly #delayMaxMs: number;
   /** A ring buffer with the bucket of each recent latency. */
   readonly #window = new Uint8Array(WINDOW);
   readonly #counts = new Uint16Array(BUCKETS);
@@ -57,21 +50,10 @@ export class HedgeBudget {
   /** The hedges saved up, in hundredths, so that percentages add up exactly. */
   #savedPercent = 0;
 
-  constructor(options: HedgeOptions) {
-    const { sharePercentMax = 5, quantile = 0.99, delayMinMs = 1, delayMaxMs } = options;
-    assert(sharePercentMax > 0 && sharePercentMax <= 100, "sharePercentMax must be in (0, 100]");
-    assert(quantile > 0 && quantile < 1, "quantile must be above 0 and below 1");
-    assert(delayMinMs >= 0 && delayMinMs <= delayMaxMs, "delayMinMs must be from 0 to delayMaxMs");
-    this.#sharePercent = sharePercentMax;
-    this.#quantile = quantile;
-    this.#delayMinMs = delayMinMs;
-    this.#delayMaxMs = delayMaxMs;
-  }
-
   /**
    * Returns the delay after which a request may be hedged: the quantile, overestimated by at most
    * one eighth. Returns undefined if there are too few samples, or if the delay would exceed
-   * `delayMaxMs`.
+   * DELAY_MAX_MS.
    */
   getDelayMs(): number | undefined {
     if (this.#recorded < SAMPLES_MIN) return undefined;
@@ -82,8 +64,8 @@ export class HedgeBudget {
       this.#quantileMs = this.#computeQuantileMs();
       this.#recordedAtRefresh = this.#recorded;
     }
-    if (this.#quantileMs > this.#delayMaxMs) return undefined;
-    return Math.max(this.#delayMinMs, this.#quantileMs);
+    if (this.#quantileMs > DELAY_MAX_MS) return undefined;
+    return Math.max(DELAY_MIN_MS, this.#quantileMs);
   }
 
   /** Records the latency of a request, hedged or not, once. */
@@ -99,7 +81,7 @@ export class HedgeBudget {
     this.#window[index] = bucket;
     this.#counts[bucket]!++;
     this.#recorded++;
-    this.#savedPercent = Math.min(BURST * 100, this.#savedPercent + this.#sharePercent);
+    this.#savedPercent = Math.min(BURST * 100, this.#savedPercent + SHARE_PERCENT);
   }
 
   /** Spends one hedge from the budget. Returns false if the budget has none left. */
@@ -110,7 +92,7 @@ export class HedgeBudget {
   }
 
   #computeQuantileMs(): number {
-    let remaining = Math.ceil(this.#quantile * Math.min(this.#recorded, WINDOW));
+    let remaining = Math.ceil(QUANTILE * Math.min(this.#recorded, WINDOW));
     let bucket = 0;
     while ((remaining -= this.#counts[bucket]!) > 0) bucket++;
     return getBucketUpperBound(bucket) / UNITS_PER_MS;

@@ -1,13 +1,12 @@
-import { AssertionError } from "node:assert";
 import { describe, expect, test } from "vitest";
-import { HedgeBudget, type HedgeOptions } from "../../../cluster/replication/hedge.ts";
+import { HedgeBudget } from "../../../cluster/replication/hedge.ts";
 import { Random } from "../../../workloads/random.ts";
 
 /** The number of recent latencies from which the hedge delay is computed. */
 const WINDOW = 1024;
 
-function createBudget(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {
-  const budget = new HedgeBudget(options);
+function createBudget(latenciesMs: Iterable<number>): HedgeBudget {
+  const budget = new HedgeBudget();
   for (const latencyMs of latenciesMs) budget.record(latencyMs);
   return budget;
 }
@@ -18,32 +17,29 @@ function repeatLatency(count: number, latencyMs: number): number[] {
 
 describe("the hedge delay", () => {
   test("is undefined until 100 requests have been recorded", () => {
-    const budget = createBudget({ delayMaxMs: 100 }, repeatLatency(99, 10));
+    const budget = createBudget(repeatLatency(99, 10));
     expect(budget.getDelayMs()).toBeUndefined();
     budget.record(10);
     expect(budget.getDelayMs()).toBeGreaterThan(10);
   });
 
-  test.each([0.5, 0.9, 0.99])(
-    "is the %f quantile of the window, overestimated by at most an eighth",
-    (q) => {
-      const seed = 7;
-      const random = new Random(seed);
-      const latencies = Array.from({ length: 3 * WINDOW }, (_, i) => {
-        // The mean rises over time, so latencies from outside the window would skew the result.
-        return (1 + (i >> 10)) * -Math.log(1 - random.nextDouble()) * 20;
-      });
-      const budget = createBudget({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
-      const window = latencies.slice(-WINDOW).sort((a, b) => a - b);
-      const exact = window[Math.ceil(q * WINDOW) - 1]!;
-      const delayMs = budget.getDelayMs()!;
-      expect(delayMs, `seed ${seed}`).toBeGreaterThanOrEqual(exact);
-      expect(delayMs, `seed ${seed}`).toBeLessThanOrEqual(exact * 1.125 + 1 / 64);
-    },
-  );
+  test("is the 0.99 quantile of the window, overestimated by at most an eighth", () => {
+    const seed = 7;
+    const random = new Random(seed);
+    const latencies = Array.from({ length: 3 * WINDOW }, (_, i) => {
+      // The mean rises over time, so latencies from outside the window would skew the result.
+      return (1 + (i >> 10)) * -Math.log(1 - random.nextDouble()) * 20;
+    });
+    const budget = createBudget(latencies);
+    const window = latencies.slice(-WINDOW).sort((a, b) => a - b);
+    const exact = window[Math.ceil(0.99 * WINDOW) - 1]!;
+    const delayMs = budget.getDelayMs()!;
+    expect(delayMs, `seed ${seed}`).toBeGreaterThanOrEqual(exact);
+    expect(delayMs, `seed ${seed}`).toBeLessThanOrEqual(exact * 1.125 + 1 / 64);
+  });
 
   test("adapts to new latencies, even after it has been computed", () => {
-    const budget = createBudget({ delayMaxMs: 1000 }, repeatLatency(WINDOW, 10));
+    const budget = createBudget(repeatLatency(WINDOW, 10));
     expect(budget.getDelayMs()).toBeLessThan(12);
     for (const latencyMs of repeatLatency(WINDOW, 100)) {
       budget.record(latencyMs);
@@ -54,34 +50,29 @@ describe("the hedge delay", () => {
     expect(budget.getDelayMs()).toBeLessThan(4);
   });
 
-  test("is at least delayMinMs, and undefined above delayMaxMs", () => {
-    const options = { delayMinMs: 2, delayMaxMs: 50 };
-    expect(createBudget(options, repeatLatency(200, 0)).getDelayMs()).toBe(2);
-    expect(createBudget(options, repeatLatency(200, 0.2)).getDelayMs()).toBe(2);
-    expect(createBudget(options, repeatLatency(200, 40)).getDelayMs()).toBeLessThan(46);
-    expect(createBudget(options, repeatLatency(200, 51)).getDelayMs()).toBeUndefined();
+  test("is at least 1 ms, and undefined above 1 s", () => {
+    expect(createBudget(repeatLatency(200, 0)).getDelayMs()).toBe(1);
+    expect(createBudget(repeatLatency(200, 0.2)).getDelayMs()).toBe(1);
+    expect(createBudget(repeatLatency(200, 40)).getDelayMs()).toBeLessThan(46);
+    expect(createBudget(repeatLatency(200, 1001)).getDelayMs()).toBeUndefined();
     // Three slow requests in 200 exceed 1% and so move the 99th percentile; one does not.
-    expect(
-      createBudget(options, [...repeatLatency(197, 1), 900, 900, 900]).getDelayMs(),
-    ).toBeUndefined();
-    expect(createBudget(options, [...repeatLatency(199, 1), 900]).getDelayMs()).toBe(2);
+    expect(createBudget([...repeatLatency(197, 1), 9000, 9000, 9000]).getDelayMs()).toBeUndefined();
+    expect(createBudget([...repeatLatency(199, 0.5), 9000]).getDelayMs()).toBe(1);
   });
 
   test("accepts extremely large and small latencies", () => {
-    const budget = createBudget(
-      { delayMaxMs: Number.MAX_VALUE },
-      repeatLatency(200, Number.MAX_VALUE),
-    );
-    expect(budget.getDelayMs()).toBeGreaterThan(1e7);
+    const budget = createBudget(repeatLatency(200, Number.MAX_VALUE));
+    expect(budget.getDelayMs()).toBeUndefined();
     for (const latencyMs of repeatLatency(WINDOW, 1e-9)) budget.record(latencyMs);
     expect(budget.getDelayMs()).toBe(1);
   });
 });
 
 describe("the hedge budget", () => {
-  test.each([1, 5, 20, 100])("allows at most %d hedges per 100 requests", (sharePercentMax) => {
+  test("allows at most 5 hedges per 100 requests", () => {
+    const sharePercentMax = 5;
     const random = new Random(sharePercentMax);
-    const budget = new HedgeBudget({ sharePercentMax, delayMaxMs: 10 });
+    const budget = new HedgeBudget();
     let hedges = 0;
     for (let requests = 1; requests <= 2000; requests++) {
       budget.record(1);
@@ -93,7 +84,7 @@ describe("the hedge budget", () => {
   });
 
   test("starts empty, and accumulates at most ten hedges", () => {
-    const budget = new HedgeBudget({ delayMaxMs: 10 });
+    const budget = new HedgeBudget();
     expect(budget.tryHedge()).toBe(false);
     for (const latencyMs of repeatLatency(10_000, 1)) budget.record(latencyMs);
     const taken = Array.from({ length: 12 }, () => budget.tryHedge());
@@ -101,21 +92,7 @@ describe("the hedge budget", () => {
   });
 });
 
-test("out-of-range settings and latencies fail an assertion", () => {
-  const invalidOptions: Partial<HedgeOptions>[] = [
-    { sharePercentMax: 0 },
-    { sharePercentMax: 101 },
-    { quantile: 0 },
-    { quantile: 1 },
-    { delayMinMs: -1 },
-    { delayMinMs: 11 },
-    { delayMaxMs: Number.NaN },
-  ];
-  for (const options of invalidOptions) {
-    expect(() => new HedgeBudget({ delayMaxMs: 10, ...options })).toThrow(AssertionError);
-  }
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("must not be negative");
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(Number.NaN)).toThrow(
-    "must not be negative",
-  );
+test("out-of-range latencies fail an assertion", () => {
+  expect(() => new HedgeBudget().record(-1)).toThrow("must not be negative");
+  expect(() => new HedgeBudget().record(Number.NaN)).toThrow("must not be negative");
 });
