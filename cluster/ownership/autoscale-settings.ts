@@ -41,19 +41,21 @@ const NODES_MAX = 1000;
 const DAY_MS = 86_400_000;
 const GIB = 2 ** 30;
 
+const DEFAULTS = {
+  requestsPerSecond: 50_000,
+  storedBytes: 64 * GIB,
+  tolerance: 0.1,
+  intervalMs: 5000,
+  smoothingMs: 30_000,
+  coolDownMs: 300_000,
+  graceMs: 120_000,
+  isDryRun: false,
+};
+const KNOWN_SETTINGS: ReadonlySet<string> = new Set(["min", "max", ...Object.keys(DEFAULTS)]);
+
 /** Fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
 export function createAutoscale(settings: AutoscaleSettings): Autoscale {
-  const resolved: Autoscale = {
-    requestsPerSecond: 50_000,
-    storedBytes: 64 * GIB,
-    tolerance: 0.1,
-    intervalMs: 5000,
-    smoothingMs: 30_000,
-    coolDownMs: 300_000,
-    graceMs: 120_000,
-    isDryRun: false,
-    ...settings,
-  };
+  const resolved: Autoscale = { ...DEFAULTS, ...settings };
   const { min, max, intervalMs, smoothingMs, coolDownMs } = resolved;
   for (const name of ["min", "max"] as const) {
     if (!Number.isInteger(resolved[name]))
@@ -74,11 +76,6 @@ export function createAutoscale(settings: AutoscaleSettings): Autoscale {
   }
   return resolved;
 }
-
-const KNOWN_SETTINGS: ReadonlySet<string> = new Set([
-  ...["min", "max", "requestsPerSecond", "storedBytes", "tolerance", "intervalMs", "smoothingMs"],
-  ...["coolDownMs", "graceMs", "isDryRun"],
-]);
 
 function checkRange(name: string, value: number, min: number, max: number): void {
   if (value >= min && value <= max) return;

@@ -33,7 +33,7 @@ interface ScheduleOptions {
   /** The delay before an incomplete comparison is retried. Default: 10,000. */
   readonly retryMs?: number;
   /** The maximum number of concurrent comparisons with one node. Default: 16. */
-  readonly concurrentPartitions?: number | undefined;
+  readonly concurrentPartitions?: number;
 }
 
 export interface ScheduledKeyspace {

@@ -74,7 +74,7 @@ interface SnapshotProto {
 }
 
 export interface StartedRepair {
-  /** The called node. It is empty if the node is of a release that does not report `peers`. */
+  /** The called node. */
   readonly node: string;
   readonly peers: readonly RepairPeer[];
 }
