@@ -175,7 +175,7 @@ function createSessionFactory(
       answers: responses,
       multiKeyReads,
       overrides: getOverrides(name),
-      ...(dc === undefined ? {} : { dc }),
+      dc,
       random: random.split("sessions").split(name),
       nextProcess: () => processes++,
     });

@@ -113,19 +113,13 @@ export class ClusterMachines {
     const ledger = this.hints.get(nodeId)!;
     ledger.begin(this.#checkDiskLost(nodeId));
     this.#rebuilding.delete(nodeId);
-    const {
-      pendingNode,
-      antiEntropy,
-      maintenanceBytesPerSecond,
-      hints,
-      membership: profile,
-    } = shape;
+    const { pendingNode, antiEntropy, maintenanceBytesPerSecond, hints, membership } = shape;
     const node = new ClusterNode(runtime, {
       ring: this.#ring,
       keyspaces: [shape.keyspace],
-      ...(profile === undefined
+      ...(membership === undefined
         ? { liveness: new OracleLiveness(this.world, runtime) }
-        : { membership: { profile } }),
+        : { membership: { profile: membership } }),
       dir: "/node",
       openEngine: (_name, durability, dir) =>
         openStore(module, runtime, watch, { dir, durability }),

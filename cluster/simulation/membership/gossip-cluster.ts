@@ -21,6 +21,7 @@ import { encodeDatagram, encodePart } from "../../membership/member-messages.ts"
 import type { MembershipParts } from "../../membership/membership.ts";
 import type { Profile } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
+import type { SeedOutcome } from "../outcome.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { World } from "../world/world.ts";
 import { MemberProcess } from "./member-process.ts";
@@ -51,11 +52,10 @@ interface GossipSettings {
   readonly planted: string | undefined;
 }
 
+type RunSize = Pick<SeedOutcome, "digest" | "events" | "virtualMs">;
+
 /** Times are in milliseconds; infinite if the event did not reach all members. */
-export interface GossipMeasurement {
-  readonly digest: string;
-  readonly events: number;
-  readonly virtualMs: number;
+export interface GossipMeasurement extends RunSize {
   /** Messages and bytes sent per member per second while idle. */
   readonly idleMessages: number;
   readonly idleBytes: number;
@@ -123,13 +123,11 @@ export async function measureGossip(settings: GossipSettings): Promise<GossipMea
   }
   const endMs = DEATHS_MS + DEATHS_SPAN_MS + afterMs;
   cluster.scheduleAt(endMs - 1, () => (dying = cluster.takeTraffic()));
-  await cluster.run(endMs);
+  const size = await cluster.run(endMs);
   const perMemberPerSecond = (count: number, ms: number): number => count / members / (ms / 1000);
   const allDeadTimesMs = [...dead.values()].map(({ lastMs }) => lastMs);
   return {
-    digest: cluster.world.trace.digest(),
-    events: cluster.world.scheduler.events,
-    virtualMs: endMs,
+    ...size,
     joinMs: join.lastMs,
     metaMs: meta.lastMs,
     falseDeaths,
@@ -164,10 +162,7 @@ class Propagation {
   }
 }
 
-export interface ColdStartMeasurement {
-  readonly digest: string;
-  readonly events: number;
-  readonly virtualMs: number;
+export interface ColdStartMeasurement extends RunSize {
   /**
    * The time until every member listed all others (`allMs`), and until 99 % of those list entries
    * existed (`mostMs`).
@@ -206,12 +201,9 @@ export async function measureColdStart(
   for (const node of cluster.nodes) {
     cluster.scheduleAt(timeRandom.nextDouble() * 1000 + 1, () => void cluster.join(node));
   }
-  const endMs = 90_000;
-  await cluster.run(endMs);
+  const size = await cluster.run(90_000);
   return {
-    digest: cluster.world.trace.digest(),
-    events: cluster.world.scheduler.events,
-    virtualMs: endMs,
+    ...size,
     allMs,
     mostMs,
     messages: sent.messages / members,
@@ -306,10 +298,12 @@ export class GossipCluster {
   }
 
   /** Runs the world, including the steps scheduled with `scheduleAt`. */
-  async run(untilMs: number): Promise<void> {
+  async run(untilMs: number): Promise<RunSize> {
     await this.world.run(untilMs, 0);
     const [error] = this.world.errors;
     assert(error === undefined, `a member failed: ${error?.message}`);
+    const { trace, scheduler } = this.world;
+    return { digest: trace.digest(), events: scheduler.events, virtualMs: untilMs };
   }
 
   /** Sends the list of all joined members to each of them. */

@@ -73,12 +73,9 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     hasScans: shape.requestSettings.mode.repair !== "blocking",
   });
   const shapeWithRing = { ...shape, ring: initialRing };
-  const otherFaults = drawClusterFaults(
-    random.split("faults"),
-    shapeWithRing,
-    listAllHolders(shapeWithRing),
-    virtualMs,
-  );
+  // All nodes form one set, since the ring changes and any node may become a key's replica.
+  const holders = [listIds(shape.ringNodes)];
+  const otherFaults = drawClusterFaults(random.split("faults"), shapeWithRing, holders, virtualMs);
   const damage = drawDamage(random.split("damage"), shapeWithRing, otherFaults, virtualMs);
   const faults = sortFaultsByTime([...otherFaults, ...damage]);
   const toTimeMs = (fraction: number): number => Math.floor(virtualMs * fraction);
@@ -142,11 +139,6 @@ function pickRemovableNodes(
     removable.push(id);
   }
   return removable;
-}
-
-/** Returns all nodes as one set, since the ring changes and any node may become a key's replica. */
-function listAllHolders({ ringNodes }: SimulatedCluster): (readonly NodeId[])[] {
-  return [listIds(ringNodes)];
 }
 
 function listIds(nodes: readonly RingNode[]): NodeId[] {

@@ -14,6 +14,7 @@
 //  - Every few seconds clients switch to new keys, because continuous writes to a key would hide
 //    its loss. The old keys are still read during the next period, and again at the end.
 
+import { sum } from "../../../engines/sum.ts";
 import type { ReplicationRule, RingNode } from "../../ring/nodes.ts";
 import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
@@ -229,19 +230,15 @@ function drawChangeOptions(
  * (`idealShare`), and the keys and bytes transferred (`keysTaken`, `bytesTaken`).
  */
 function collectCounts({ rings, transferred, world }: ClusterRun): Counts {
-  let moved = 0;
-  let ideal = 0;
-  let changes = 0;
   const inOrder = [...new Map(rings.map((ring) => [ring.epoch, ring])).values()];
   inOrder.sort((a, b) => a.epoch - b.epoch);
-  inOrder.forEach((ring, i) => {
-    const before = inOrder[i - 1];
-    if (before === undefined) return;
-    changes++;
-    moved += movedShare(computeRingMoves(before, ring));
-    ideal += idealShare(before.nodes, ring.nodes);
-  });
-  const sums = { changes, movedShare: moved, idealShare: ideal, ...measureChangeTimes(world) };
+  const changes = inOrder.slice(1).map((after, i) => ({ before: inOrder[i]!, after }));
+  const sums = {
+    changes: changes.length,
+    movedShare: sum(changes, ({ before, after }) => movedShare(computeRingMoves(before, after))),
+    idealShare: sum(changes, ({ before, after }) => idealShare(before.nodes, after.nodes)),
+    ...measureChangeTimes(world),
+  };
   return { ...sums, keysTaken: transferred.keys, bytesTaken: transferred.bytes };
 }
 
