@@ -4,10 +4,8 @@
 
 import type { Command } from "commander";
 
-/**
- * The replacement for each db_bench flag, starting with a ringbench flag; null if there is none.
- */
-const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
+/** The replacement for each db_bench flag, starting with a ringbench flag. */
+const DB_BENCH_FLAGS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     num: "--records",
     reads: "--operations",
@@ -21,11 +19,11 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     key_size: "--property keysize=N (only in --suite patterns; otherwise keys have 16 bytes)",
     compression_ratio: "--compression-ratio",
     db: "--dir",
-    use_existing_db: "--keep DIR",
+    use_existing_db: "--keep DIR (if it is on)",
     cache_size: "--cache",
-    sync: "--durability sync",
-    disable_wal: "--durability memory",
-    use_direct_reads: "--cold (which empties the page cache, but does not bypass it)",
+    sync: "--durability sync (if it is on)",
+    disable_wal: "--durability memory (if it is on)",
+    use_direct_reads: "--cold (if it is on; this empties the page cache, but does not bypass it)",
     batch_size: "--batch (for writes) or --multi-get (for multireadrandom)",
     readwritepercent: "--property readproportion=P (for the mix benchmark of --suite patterns)",
     seek_nexts: "--property scanlength=N (for the mix benchmark of --suite patterns)",
@@ -38,7 +36,7 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     report_interval_seconds: "--stats-interval-seconds",
     report_file: "--out DIR",
     write_buffer_size: "--setting lsm.memtableBytes=N (or rocksdb.memtableBytes)",
-    compression_type: "--setting lsm.compress=false (or rocksdb.compression)",
+    compression_type: "--setting lsm.compress=false (if it is none; or rocksdb.compression)",
     block_size: "--setting lsm.blockBytes=N",
     bloom_bits: "--setting lsm.filterBitsPerKey=N",
     compaction_style: "--setting lsm.compaction=NAME",
@@ -47,40 +45,6 @@ const DB_BENCH_FLAGS: ReadonlyMap<string, string | null> = new Map(
     max_bytes_for_level_base: "--setting lsm.levelBaseBytes=N",
     max_bytes_for_level_multiplier: "--setting lsm.sizeRatio=N",
     min_blob_size: "--setting lsm.largeValueBytes=N",
-    // Flags without an equivalent. Those that contain an underscore need not be listed.
-    readonly: null,
-    subcompactions: null,
-    memtablerep: null,
-    deletepercent: null,
-    mergereadpercent: null,
-    numdistinct: null,
-    stddev: null,
-    flagfile: null,
-  }),
-);
-
-const OFF = /^(?:0|f|false|n|no)$/i;
-
-/**
- * Values that match ringbench's default behaviour, for which the replacement flag would do the
- * opposite.
- */
-const DEFAULT_VALUES: ReadonlyMap<string, RegExp> = new Map(
-  Object.entries({
-    use_existing_db: OFF,
-    sync: OFF,
-    disable_wal: OFF,
-    use_direct_reads: OFF,
-    histogram: OFF,
-    statistics: OFF,
-    duration: /^0$/,
-    batch_size: /^1$/,
-    benchmark_read_rate_limit: /^0$/,
-    benchmark_write_rate_limit: /^0$/,
-    stats_interval: /^0$/,
-    stats_interval_seconds: /^0$/,
-    report_interval_seconds: /^0$/,
-    compression_type: /^(?!none$)./i,
   }),
 );
 
@@ -94,8 +58,8 @@ export function explainDbBenchFlags(
   args: readonly string[],
 ): string | undefined {
   const hasFlag = (flag: string) => command.options.some(({ long }) => long === flag);
-  const replacements = new Map<string, string | null>();
-  const redundant = new Set<string>();
+  const replacements = new Map<string, string>();
+  const unsupported = new Set<string>();
   for (const [i, arg] of args.entries()) {
     // db_bench parses flags with gflags, which accepts one or two dashes, and "-" for "_" in a
     // name.
@@ -108,21 +72,13 @@ export function explainDbBenchFlags(
     if (isRingbenchFlag || isLevel) continue;
     const replacement = DB_BENCH_FLAGS.get(name);
     const isUnlisted = typed.includes("_") && !hasFlag(`--${typed.replaceAll("_", "-")}`);
-    if (replacement && hasFlag(replacement.split(" ")[0]!)) {
-      if (DEFAULT_VALUES.get(name)?.test(value ?? args[i + 1] ?? "none")) redundant.add(flag);
-      else replacements.set(flag, replacement);
-    } else if (hasFlag("--benchmarks") && (replacement !== undefined || isUnlisted)) {
-      replacements.set(flag, null);
-    }
+    if (replacement && hasFlag(replacement.split(" ")[0]!)) replacements.set(flag, replacement);
+    else if (hasFlag("--benchmarks") && (replacement || isUnlisted)) unsupported.add(flag);
   }
-  if (!replacements.has(rejected) && !redundant.has(rejected)) return undefined;
-  const steps = [...replacements].flatMap(([flag, replacement]) => {
-    return replacement === null ? [] : [`replace ${flag} with ${replacement}`];
-  });
-  const unsupported = [...replacements]
-    .filter(([, replacement]) => replacement === null)
-    .map(([flag]) => flag);
-  if (unsupported.length > 0) steps.push(`remove ${unsupported.join(", ")} (no equivalent)`);
-  if (redundant.size > 0) steps.push(`remove ${[...redundant].join(", ")} (not needed here)`);
+  if (!replacements.has(rejected) && !unsupported.has(rejected)) return undefined;
+  const steps = [...replacements].map(
+    ([flag, replacement]) => `replace ${flag} with ${replacement}`,
+  );
+  if (unsupported.size > 0) steps.push(`remove ${[...unsupported].join(", ")} (no equivalent)`);
   return `to convert a db_bench command, ${steps.join("; ")}`;
 }

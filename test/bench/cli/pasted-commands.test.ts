@@ -59,8 +59,8 @@ test("one error translates all db_bench flags, and ignores valid ringbench flags
   const line = "engines --benchmarks=fillseq --reads 5 --num=9 --threads=2 --open_files=9 --sync";
   expect((await cli(...line.split(" "))).err).toBe(
     'ringbench: unknown flag "--reads"; to convert a db_bench command, replace --reads with ' +
-      "--operations; replace --num with --records; replace --sync with --durability sync; " +
-      "remove --open_files (no equivalent)\n",
+      "--operations; replace --num with --records; replace --sync with --durability sync " +
+      "(if it is on); remove --open_files (no equivalent)\n",
   );
 });
 
@@ -71,11 +71,10 @@ test.each([
   "--compression_type=lz4",
   "--use_existing_db=0",
   "--use_direct_reads=false",
-  "--batch_size=1",
-])("%s is not replaced by a flag that does the opposite", async (arg) => {
+])("the replacement of %s names its condition, since it does the opposite", async (arg) => {
   const { exit, err } = await cli("engines", arg);
   expect(exit).toBe(64);
-  expect(err).toContain(`a db_bench command, remove ${arg.split("=")[0]} (not needed here)`);
+  expect(err).toMatch(/a db_bench command, replace .* \(if it is (on|none)/);
 });
 
 test("each common db_bench flag has a suggested replacement", async () => {
@@ -83,8 +82,7 @@ test("each common db_bench flag has a suggested replacement", async () => {
     cache_size sync disable_wal use_direct_reads batch_size readwritepercent seek_nexts
     benchmark_read_rate_limit benchmark_write_rate_limit statistics stats_interval report_file
     write_buffer_size compression_type block_size bloom_bits compaction_style`.split(/\s+/);
-  const values: Record<string, string> = { compression_type: "none", batch_size: "100" };
-  const { err } = await cli("engines", ...names.map((name) => `--${name}=${values[name] ?? 1}`));
+  const { err } = await cli("engines", ...names.map((name) => `--${name}=1`));
   expect(names.filter((name) => !err.includes(`replace --${name} with --`))).toEqual([]);
   expect(err).toContain("replace --compression_ratio with --compression-ratio");
 });
