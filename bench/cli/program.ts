@@ -150,7 +150,8 @@ export async function main(
       await printSchema(context, error.document);
       return Exit.ok;
     }
-    const failure = toFailure(explainParseError(error, program, argv));
+    const usage = error instanceof CommanderError && describeParseError(error, program, argv);
+    const failure = toFailure(usage ? new UsageError(usage) : error);
     context.warn(from?.locate(failure.line) ?? failure.line);
     // `git bisect run` would take any of the usual exit codes for a bad commit.
     return argv[0] === "gate" && argv.includes("--bisect") ? Exit.abortBisect : failure.exit;
@@ -218,27 +219,11 @@ function adaptHelp(text: string, { program }: CliContext): string {
 }
 
 /**
- * Converts a parser error to a UsageError with ringbench's wording, suggesting the closest valid
- * name. Also explains YCSB's flags, which the parser rejects. Other errors are returned unchanged.
+ * Words an error of the parser as ringbench does, suggesting the closest valid name. Also explains
+ * the flags of YCSB and db_bench, which the parser rejects.
  */
-function explainParseError(error: unknown, program: Command, argv: readonly string[]): unknown {
-  if (!(error instanceof CommanderError)) return error;
+function describeParseError(error: CommanderError, program: Command, argv: readonly string[]) {
   const command = findSelectedCommand(program, argv);
-  const line = describeParseError(error, command, argv);
-  return new UsageError(
-    line ??
-      error.message
-        .replace(/^error: /, "")
-        .trim()
-        .replace(/\s*[\r\n]+\s*/g, "; "),
-  );
-}
-
-function describeParseError(
-  error: CommanderError,
-  command: Command,
-  argv: readonly string[],
-): string | undefined {
   const given = /'([^']*)'/.exec(error.message)?.[1] ?? "";
   const name = command.name();
   switch (error.code) {
@@ -248,10 +233,14 @@ function describeParseError(
       return explainUnknownFlag(command, given.split("=")[0]!, argv);
     case "commander.optionMissingArgument":
       return `${given} requires a value`;
-    case "commander.missingMandatoryOptionValue":
-      return `${given} is required: ${getFlagDescription(command, given)}`;
-    case "commander.missingArgument":
-      return `${name} requires <${given}>: ${getArgumentDescription(command, given)}`;
+    case "commander.missingMandatoryOptionValue": {
+      const option = command.options.find(({ flags }) => flags === given);
+      return `${given} is required: ${option?.description ?? ""}`;
+    }
+    case "commander.missingArgument": {
+      const argument = command.registeredArguments.find((each) => each.name() === given);
+      return `${name} requires <${given}>: ${argument?.description ?? ""}`;
+    }
     case "commander.excessArguments": {
       const extra = command.args[command.registeredArguments.length] ?? "";
       const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
@@ -266,7 +255,10 @@ function describeParseError(
     case "commander.help":
       return `${name} requires a subcommand: ${listSubcommands(command).join(", ")}`;
     default:
-      return undefined;
+      return error.message
+        .replace(/^error: /, "")
+        .trim()
+        .replace(/\s*[\r\n]+\s*/g, "; ");
   }
 }
 
@@ -299,7 +291,7 @@ function explainUnknownFlag(command: Command, flag: string, argv: readonly strin
       explainYcsbFlag(getFullCommandName(command), flag, known) ??
       explainDbBenchFlags(command, flag, argv));
   if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
-  const current = findCurrentFlag(command, flag.split("=")[0]!);
+  const current = findCurrentFlag(command, flag);
   if (current !== undefined) return `unknown flag ${quoteInput(flag)}; it is now called ${current}`;
   return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);
 }
@@ -311,27 +303,12 @@ function listSubcommands(command: Command): string[] {
 /** Flags as users type them, in the long form if there is one. */
 function listVisibleFlags(command: Command): string[] {
   const shown = command.options.filter(({ hidden }) => !hidden);
-  const flags = shown.map((option) => option.long ?? option.short ?? "");
-  return [...flags.filter((flag) => flag !== ""), "--help"];
+  return [...shown.map((option) => option.long ?? option.short!), "--help"];
 }
 
 /** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */
 function formatHelpCommand(command: Command): string {
-  const args = ["--help"];
-  for (let candidate: Command | null = command; candidate !== null; candidate = candidate.parent) {
-    args.unshift(candidate.name());
-  }
-  return args.join(" ");
-}
-
-function getFlagDescription(command: Command, flags: string): string {
-  return command.options.find((option) => option.flags === flags)?.description ?? "";
-}
-
-function getArgumentDescription(command: Command, given: string): string {
-  return (
-    command.registeredArguments.find((candidate) => candidate.name() === given)?.description ?? ""
-  );
+  return command.parent ? `ringbench ${getFullCommandName(command)} --help` : "ringbench --help";
 }
 
 /** Finds the command that the arguments select. */
