@@ -10,7 +10,7 @@ import { parseAnyResult } from "../../reports/stored/read.ts";
 import { findHook } from "../addon-hooks.ts";
 import { formatTimestampName } from "../measure/result.ts";
 import { saveReport } from "../run/save-report.ts";
-import { checkFolder } from "../system/folders.ts";
+import { checkFolder, findUnusedPath } from "../system/folders.ts";
 import { readInput } from "../system/input/input-file.ts";
 import { FILE_KINDS } from "../system/output/file-kinds.ts";
 import { guardOutputs } from "../system/output/outputs.ts";
@@ -21,7 +21,7 @@ import { UsageError } from "../system/usage.ts";
 export async function writeNewReport(all: readonly Result[], given?: string): Promise<string> {
   const reader = await findHook("resultReader");
   const results = all.map(shareResult);
-  const dir = given ?? findFreeFolder();
+  const dir = given ?? findUnusedPath(path.join("results", formatTimestampName(wallClockMs())));
   checkFolder("the folder", dir);
   const names = nameResultFiles(results.length);
   const entries = [
@@ -44,11 +44,4 @@ export async function writeNewReport(all: readonly Result[], given?: string): Pr
     );
   }
   return saveReport(dir, results, reader && results.map(reader.updateClaims), kept);
-}
-
-function findFreeFolder(): string {
-  const base = path.join("results", formatTimestampName(wallClockMs()));
-  let dir = base;
-  for (let i = 2; nodeFileSystem.existsSync(dir); i++) dir = `${base}-${i}`;
-  return dir;
 }

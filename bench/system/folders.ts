@@ -164,3 +164,11 @@ export function exitWhenStdinCloses(): void {
   // stdin must not keep a finished process alive. It has no `unref` if it is a file.
   stdin.unref?.();
 }
+
+/** Appends the first number from 2 on that makes the path unused, unless it is unused already. */
+export function findUnusedPath(stem: string, extension = ""): string {
+  let candidate = `${stem}${extension}`;
+  for (let number = 2; fs.existsSync(candidate); number++)
+    candidate = `${stem}-${number}${extension}`;
+  return candidate;
+}

@@ -3,11 +3,11 @@
 import path from "node:path";
 import {
   type FinishedCommand,
-  findUnusedPath,
   type NextStep,
   suggestReportStep,
   suggestVariant,
 } from "../../cli/terminal/next-step.ts";
+import { findUnusedPath } from "../../system/folders.ts";
 import type { YcsbPlan } from "./method/plan.ts";
 
 /** The length of the suggested run if the workload sets none, since 0 means that it never ends. */

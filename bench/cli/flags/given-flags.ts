@@ -42,6 +42,16 @@ export function listGivenFlags(command: Command): GivenFlags {
   });
 }
 
+/** The inverse of `listGivenFlags`. Flags that the command lacks are left out. */
+export function formatFlagArgs(command: Command, flags: GivenFlags): string[] {
+  return flags.flatMap(([name, values]) => {
+    const option = command.options.find((each) => each.name() === name);
+    if (option === undefined) return [];
+    const flag = option.long ?? option.short!;
+    return values.flatMap((value) => (option.isBoolean() ? [flag] : [flag, value]));
+  });
+}
+
 /**
  * Throws UsageError for the first given flag that a mode of the command does not use.
  *

@@ -18,6 +18,7 @@ export async function saveCommand(context: CliContext, command: Command, derived
   if (file === undefined) return;
   const { writeCommand } = await import("./saved-command.ts");
   const given = collectFlagsToSave(command);
+  // The given flags come first in the file, and win over derived ones.
   const flags = { ...given, ...derived, ...given };
   // The members of a group depend on the release, and those of `native` on the machine.
   for (const name of ["engines", "engine"] as const) {

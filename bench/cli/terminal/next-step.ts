@@ -1,7 +1,6 @@
 // Chooses the one command that a measuring command suggests when it ends. A suggestion must work as
 // printed, so it is built from the parsed flags, and writes only to a folder that does not exist.
 
-import fs from "node:fs";
 import path from "node:path";
 import type { Command } from "commander";
 import {
@@ -20,8 +19,9 @@ import {
 } from "../../../reports/analysis/verdict.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { summarizeMixedStores } from "../../../reports/text/quorum/mixed-stores.ts";
+import { findUnusedPath } from "../../system/folders.ts";
 import { getFullCommandName } from "../command-name.ts";
-import { type GivenFlags, listGivenFlags } from "../flags/given-flags.ts";
+import { formatFlagArgs, type GivenFlags, listGivenFlags } from "../flags/given-flags.ts";
 
 export interface NextStep {
   /** Completes the phrase "next, to ...". */
@@ -62,14 +62,7 @@ export function suggestVariant(
     save: [],
     out: [findNextFolder(out, name.join("-"))],
   });
-  const toArgs = (flags: GivenFlags) => {
-    return flags.flatMap(([flagName, values]) => {
-      const option = target.options.find((each) => each.name() === flagName);
-      if (option === undefined) return [];
-      const flag = option.long ?? option.short!;
-      return values.flatMap((value) => (option.isBoolean() ? [flag] : [flag, value]));
-    });
-  };
+  const toArgs = (flags: GivenFlags) => formatFlagArgs(target, flags);
   const added = changed.filter(
     ([flag, values]) => String(given.get(flag) ?? []) !== String(values),
   );
@@ -128,12 +121,4 @@ export function findNextFolder(out: string | undefined, name: string, suffix = "
   const own = path.normalize(out ?? ".").replace(/\/$/, "");
   const hasName = !["", ".", ".."].includes(path.basename(own));
   return findUnusedPath(hasName ? `${own}${suffix}` : path.join("results", name));
-}
-
-/** Appends the first number from 2 on that makes the path unused, unless it is unused already. */
-export function findUnusedPath(stem: string, extension = ""): string {
-  let candidate = `${stem}${extension}`;
-  for (let number = 2; fs.existsSync(candidate); number++)
-    candidate = `${stem}-${number}${extension}`;
-  return candidate;
 }

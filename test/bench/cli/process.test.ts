@@ -145,7 +145,7 @@ describe("Ctrl-C", () => {
       file,
       "{engine: memory, workload: {name: workloadc, records: 10, time: 1000s, warmup: 0}}",
     );
-    const switches = ["--allow-code", "--with-code", "--histories"];
+    const switches = ["--histories", "--with-code", "--allow-code"];
     let sent = false;
     const outcome = await run(["run", file, ...switches, "--out", "long"], (err, kill) => {
       if (sent || !err.includes("[1/1] memory workloadc ...")) return;

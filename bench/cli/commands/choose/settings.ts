@@ -16,10 +16,10 @@ import {
   getChosenCandidate,
 } from "../../../methods/choose/tuning/format-tuning.ts";
 import { formatEngineEntry } from "../../../methods/choose/tuning/tuning.ts";
+import { findUnusedPath } from "../../../system/folders.ts";
 import { redactDocument } from "../../../system/redaction.ts";
 import type { WarningSink } from "../../../system/usage.ts";
 import { collectFlagsToSave } from "../../flags/given-flags.ts";
-import { findUnusedPath } from "../../terminal/next-step.ts";
 
 interface ChosenStore {
   /** The `engine` of its row. */

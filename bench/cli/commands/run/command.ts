@@ -38,6 +38,7 @@ import { isSimulated } from "../../../targets.ts";
 import { guardCommandOutputs } from "../../command-outputs.ts";
 import { listRunEntries } from "../../command-paths.ts";
 import type { CliContext } from "../../context.ts";
+import { formatFlagArgs, listGivenFlags } from "../../flags/given-flags.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, addSharedFlags, collect } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
@@ -245,7 +246,7 @@ async function run(
     ...presented,
     out,
     printsReportPath: true,
-    resumeArgs: listResumeArgs(file, flags, out),
+    resumeArgs: listResumeArgs(command, file, out),
     prepare: (session) => {
       const options: ExperimentOptions = {
         file,
@@ -355,19 +356,8 @@ async function showLive(
   return live.observe(execute);
 }
 
-function listResumeArgs(file: string, flags: RunFlags, out: string): string[] {
-  const { repeat, costs, store, agents, tls, dir, keep, shard } = flags;
-  const given = Object.entries({ repeat, costs, store, agents, tls, dir, keep, shard }).flatMap(
-    ([name, value]) => {
-      return value === undefined ? [] : [`--${name}`, value];
-    },
-  );
-  const supplied = (flags.supply ?? []).flatMap((each) => ["--supply", each]);
-  const switches = [
-    flags.allowCommands && "--allow-commands",
-    flags.allowCode && "--allow-code",
-    flags.withCode && "--with-code",
-    flags.histories && "--histories",
-  ].filter((flag) => flag !== undefined);
-  return ["run", file, "--out", out, ...given, ...supplied, ...switches];
+/** The folder may be a default with the time in its name, and `file` one of several presets. */
+function listResumeArgs(command: Command, file: string, out: string): string[] {
+  const others = listGivenFlags(command).filter(([name]) => name !== "out" && name !== "save");
+  return ["run", file, "--out", out, ...formatFlagArgs(command, others)];
 }
