@@ -3,22 +3,10 @@
 
 import { z } from "zod";
 import { parseBoolean } from "../../engines/options.ts";
-import {
-  BYTE_UNITS,
-  COUNT_UNITS,
-  explainSeparators,
-  parseAmount,
-  parseCountText,
-  parsePerSecond,
-  parseQuantity,
-  parseSize,
-  parseTime,
-  removeRateSuffix,
-  TIME_UNITS,
-  type Units,
-} from "../../engines/quantity.ts";
+import { COUNT_UNITS, parseAmount, parseQuantity, type Units } from "../../engines/quantity.ts";
 import { joinClauses } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
+import { COUNT, DURATION, type Quantity, RATE, type Range, readQuantity, SIZE } from "./numbers.ts";
 
 /** A user-chosen name, such as that of a node, a data centre or a part. */
 export const name = z
@@ -74,44 +62,31 @@ export function choice<const Names extends readonly string[]>(label: string, nam
   return z.enum(names, { error });
 }
 
-interface Range {
-  /** Minimum, inclusive; `max` is inclusive too. */
-  readonly min: number;
-  readonly max?: number;
-}
-
 /** An integer: 1000000, 1e6 or 1M. */
 export function count(range: Range) {
-  const text = "an integer, such as 5000 or 1M";
-  const syntax = { units: COUNT_UNITS, parse: parseCountText };
-  return quantity({ ...syntax, text, example: "1M", isInteger: true, ...range });
+  return quantity(COUNT, "1M", range);
 }
 
 /** Bytes: 1000 or 1KiB. */
 export function size(range: Range) {
-  const text = "a size, such as 1000 or 1KiB";
-  const syntax = { units: BYTE_UNITS, parse: parseSize };
-  return quantity({ ...syntax, text, example: "1KiB", isInteger: true, ...range });
+  return quantity(SIZE, "1KiB", range);
 }
 
 /** Operations per second, above 0. */
 export function rate() {
-  const text = "a rate in operations per second, such as 5000 or 5k";
-  const syntax = { units: COUNT_UNITS, parse: parsePerSecond, removeSuffix: removeRateSuffix };
-  return quantity({ ...syntax, text, example: "5k", isInteger: false, min: 0.001 });
+  return quantity(RATE, "5k", { min: 0.001 });
 }
 
 /** How many times as fast as it was recorded a trace is replayed. */
 export function speed() {
   const text = "a factor, such as 1 for the recorded speed or 10 for ten times as fast";
-  const range = { min: 0.001, max: 1_000_000 };
-  return quantity({ units: { "": 1 }, text, example: "10", isInteger: false, ...range });
+  return quantity(defineFactor(text), "10", { min: 0.001, max: 1_000_000 });
 }
 
 /** How many times as much CPU time a node takes. */
 export function slowness() {
   const text = "a factor, such as 4 for four times the CPU time";
-  return quantity({ units: { "": 1 }, text, example: "4", isInteger: false, min: 1, max: 100 });
+  return quantity(defineFactor(text), "4", { min: 1, max: 100 });
 }
 
 /** A boolean. YAML 1.2 reads `on` and `off` as text, and a flag has only text. */
@@ -122,7 +97,7 @@ export function onOrOff(message = "expected true or false (or on or off)") {
 
 export function factor() {
   const text = "a factor greater than 1, such as 10";
-  const given = quantity({ units: COUNT_UNITS, text, example: "10", isInteger: false, min: 0 });
+  const given = quantity(defineFactor(text, COUNT_UNITS), "10", { min: 0 });
   return given.refine((value) => value > 1, "the factor must be greater than 1");
 }
 
@@ -144,54 +119,22 @@ export function compressionRatio() {
 
 /** Milliseconds, written with a unit: 200ms, 5s, 2min, 1h. */
 export function duration(range: Range) {
-  const text = "a duration with a unit, such as 200ms, 5s, 2min or 1h";
-  const syntax = { units: TIME_UNITS, parse: parseTime };
-  return quantity({ ...syntax, text, example: "5s", isInteger: false, ...range });
+  return quantity(DURATION, "5s", range);
 }
 
-interface Quantity extends Range {
-  readonly units: Units;
-  /** Returns NaN for an invalid text. By default, the text is one number with one of `units`. */
-  readonly parse?: (text: string) => number;
-  /** Removes what may follow the number and its unit. */
-  readonly removeSuffix?: (text: string) => string;
-  /** Description of valid values with examples. */
-  readonly text: string;
-  readonly example: string;
-  readonly isInteger: boolean;
+function defineFactor(text: string, units: Units = { "": 1 }): Quantity {
+  return { units, parse: (input) => parseAmount(input, units), text };
 }
 
-function quantity({
-  units,
-  parse = (input) => parseAmount(input, units),
-  removeSuffix = (input) => input,
-  text,
-  example,
-  isInteger,
-  min,
-  max = Number.MAX_SAFE_INTEGER,
-}: Quantity) {
-  const unitless = "" in units;
-  const expected = `expected ${text}`;
-  const given: z.ZodType<number | string, number | string> = unitless
-    ? z.union([z.number(), z.string()], expected)
-    : z.string(expected);
+function quantity(kind: Quantity, example: string, range: Range) {
+  const expected = `expected ${kind.text}`;
+  const given: z.ZodType<number | string, number | string> =
+    "" in kind.units ? z.union([z.number(), z.string()], expected) : z.string(expected);
   return given.meta({ examples: [example] }).transform((input, context) => {
-    const value = typeof input === "number" ? input : parse(input);
-    const reject = (message: string) => {
-      context.issues.push({ code: "custom", message, input });
-      return z.NEVER;
-    };
-    const shown = typeof input === "number" ? String(input) : quoteInput(input);
-    if (Number.isNaN(value) || (isInteger && !Number.isInteger(value))) {
-      const signs = explainSeparators(removeSuffix(String(input)), units, isInteger);
-      return reject(signs ?? `${shown} is not ${text}`);
-    }
-    if (value >= min && value <= max) return value;
-    const unit = unitless ? "" : " ms";
-    const upperBound =
-      max === Number.MAX_SAFE_INTEGER && value < min ? "" : ` and at most ${max}${unit}`;
-    return reject(`${shown} must be at least ${min}${unit}${upperBound}`);
+    const value = readQuantity(input, kind, range);
+    if (typeof value === "number") return value;
+    context.issues.push({ code: "custom", message: value, input });
+    return z.NEVER;
   });
 }
 

@@ -20,35 +20,110 @@ import {
 import { quoteInput } from "../../workloads/nearest.ts";
 import { parseList, UsageError, type WarningSink } from "../system/usage.ts";
 
-interface Range {
+export interface Range {
   /** Minimum, inclusive. */
   readonly min: number;
   /** Maximum, inclusive; the default is 2^53 - 1. */
   readonly max?: number;
 }
 
+/** A kind of number. Flags and experiment files (kinds.ts) read it alike. */
+export interface Quantity {
+  readonly units: Units;
+  /** Returns NaN for an invalid text. */
+  readonly parse: (text: string) => number;
+  /** Removes what may follow the number and its unit. */
+  readonly removeSuffix?: (text: string) => string;
+  /** Description of valid values with examples. */
+  readonly text: string;
+  readonly isInteger?: true;
+}
+
+export const COUNT: Quantity = {
+  units: COUNT_UNITS,
+  parse: parseCountText,
+  text: "an integer, such as 5000 or 1M",
+  isInteger: true,
+};
+export const SIZE: Quantity = {
+  units: BYTE_UNITS,
+  parse: parseSize,
+  text: "a size, such as 1000 or 1KiB",
+  isInteger: true,
+};
+export const RATE: Quantity = {
+  units: COUNT_UNITS,
+  parse: parsePerSecond,
+  removeSuffix: removeRateSuffix,
+  text: "a rate in operations per second, such as 5000 or 5k",
+};
+/** In milliseconds. */
+export const DURATION: Quantity = {
+  units: TIME_UNITS,
+  parse: parseTime,
+  text: "a duration with a unit, such as 200ms, 5s, 2min or 1h",
+};
+
+/** Returns the value, or the message that says why the input is invalid or out of range. */
+export function readQuantity(
+  input: string | number,
+  kind: Quantity,
+  { min, max = Number.MAX_SAFE_INTEGER }: Range,
+): number | string {
+  const { units, parse, removeSuffix = String, text, isInteger = false } = kind;
+  const value = typeof input === "number" ? input : parse(input);
+  const shown = typeof input === "number" ? String(input) : quoteInput(input);
+  if (Number.isNaN(value) || (isInteger && !Number.isInteger(value))) {
+    const signs = explainSeparators(removeSuffix(String(input)), units, isInteger);
+    return signs ?? `${shown} is not ${text}`;
+  }
+  if (value >= min && value <= max) return value;
+  const unit = kind === DURATION ? " ms" : "";
+  const from = min === Number.MIN_VALUE ? "greater than 0" : `at least ${min}${unit}`;
+  const to = max === Number.MAX_SAFE_INTEGER && value < min ? "" : ` and at most ${max}${unit}`;
+  return `${shown} must be ${from}${to}`;
+}
+
+/** Returns a parser for the value of a flag, which throws UsageError. */
+function createFlagParser(kind: Quantity) {
+  return (flag: string, text: string, range: Range): number => {
+    const value = readQuantity(text, kind, range);
+    if (typeof value === "string") throw new UsageError(`${flag} ${value}`);
+    return value;
+  };
+}
+
+export const parseCount = createFlagParser(COUNT);
+export const parseBytes = createFlagParser(SIZE);
+/** Parses a rate in operations per second, which may be fractional. */
+export const parseRate = createFlagParser(RATE);
+/** Parses a duration. Both the result and the range are in milliseconds. */
+export const parseDuration = createFlagParser(DURATION);
+/** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
+export const parseNumber = createFlagParser({
+  units: COUNT_UNITS,
+  parse: (text) => parseQuantity(text, COUNT_UNITS),
+  text: "a number",
+});
+
+/**
+ * Parses a duration for a flag that implies a unit. A bare number is taken to be in `unit`, and so
+ * are `range` and the result.
+ */
+export function parseTimeIn(
+  unit: keyof typeof TIME_UNITS,
+  flag: string,
+  given: string,
+  range: Range,
+): number {
+  const parse = (input: string) => parseTimeWithDefault(input, unit);
+  const text = `a duration, such as 5, 5${unit} or 1h`;
+  return createFlagParser({ units: TIME_UNITS, parse, text })(flag, given, range);
+}
+
 /** Splits a list of values: 400,1KiB. A single number with a comma, such as 1,000, is not split. */
 export function parseValues(flag: string, text: string): string[] {
   return isNumberWithComma(text) ? [text] : parseList(flag, text);
-}
-
-/** Parses an integer. Throws UsageError if the text is not an integer or is out of range. */
-export function parseCount(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseCountText(text), range, COUNT_UNITS);
-}
-
-/** Parses a rate in operations per second, which may be fractional. */
-export function parseRate(flag: string, text: string, range: Range): number {
-  const rate = parsePerSecond(text);
-  if (!Number.isNaN(rate)) return validateNumber(flag, text, rate, range);
-  const signs = explainSeparators(removeRateSuffix(text), COUNT_UNITS, false);
-  const problem = `${quoteInput(text)} is not a rate, such as 5000 or 5k/s`;
-  throw new UsageError(`${flag} ${signs ?? problem}`);
-}
-
-/** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
-export function parseNumber(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseQuantity(text, COUNT_UNITS), range);
 }
 
 /** A smaller cache holds hardly one block, but as many mebibytes are a usual size. */
@@ -58,55 +133,6 @@ const PLAUSIBLE_CACHE_BYTES_MIN = 16 * 1024;
 export function warnOfTinyCache(sink: WarningSink, cacheBytes: number): void {
   if (cacheBytes === 0 || cacheBytes >= PLAUSIBLE_CACHE_BYTES_MIN) return;
   sink.warn(`the cache has only ${cacheBytes} bytes; if you meant MiB, write ${cacheBytes}MiB`);
-}
-
-export function parseBytes(flag: string, text: string, range: Range): number {
-  return validateNumber(flag, text, parseSize(text), range, BYTE_UNITS);
-}
-
-/** Parses a duration. Both the result and `range` are in milliseconds. */
-export function parseDuration(flag: string, text: string, range: Range): number {
-  const valueMs = parseTime(text);
-  if (!Number.isNaN(valueMs)) return validateNumber(flag, text, valueMs, range);
-  const problem = `${quoteInput(text)} is not a duration with a unit, such as 200ms, 5s or 2min`;
-  throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);
-}
-
-/**
- * Parses a duration for a flag that implies a unit. A bare number is taken to be in `unit`, and so
- * are `range` and the result.
- */
-export function parseTimeIn(
-  unit: keyof typeof TIME_UNITS,
-  flag: string,
-  text: string,
-  range: Range,
-): number {
-  const value = parseTimeWithDefault(text, unit);
-  if (!Number.isNaN(value)) return validateNumber(flag, text, value, range);
-  const problem = `${quoteInput(text)} is not a duration, such as 5, 5${unit} or 1h`;
-  throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);
-}
-
-/** Validates a parsed value. `integerUnits` is specified if the value must be an integer. */
-function validateNumber(
-  flag: string,
-  text: string,
-  value: number,
-  range: Range,
-  integerUnits?: Units,
-): number {
-  const max = range.max ?? Number.MAX_SAFE_INTEGER;
-  if (Number.isNaN(value) || (integerUnits !== undefined && !Number.isInteger(value))) {
-    const signs = explainSeparators(text, integerUnits ?? COUNT_UNITS, integerUnits !== undefined);
-    const kind = integerUnits === undefined ? "a number" : "an integer";
-    const expected = integerUnits === BYTE_UNITS ? "a size, such as 400 or 4KiB" : kind;
-    throw new UsageError(`${flag} ${signs ?? `${quoteInput(text)} is not ${expected}`}`);
-  }
-  if (value >= range.min && value <= max) return value;
-  const to = range.max === undefined && value < range.min ? "" : ` and at most ${max}`;
-  const from = range.min === Number.MIN_VALUE ? "greater than 0" : `at least ${range.min}`;
-  throw new UsageError(`${flag} ${quoteInput(text)} must be ${from}${to}`);
 }
 
 /** Returns ascending, distinct indices. Throws UsageError for an invalid list. */
