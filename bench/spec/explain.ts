@@ -1,9 +1,7 @@
 // Turns validation issues into error messages, worded to suit both files and flags.
 
 import type { z } from "zod";
-
-/** Path to a value, as setting names and list indices. */
-type Path = readonly PropertyKey[];
+import type { Path } from "./experiment-error.ts";
 
 export interface SettingProblem {
   readonly path: Path;

@@ -31,7 +31,6 @@ import {
   withShorthand,
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
-import { findWarmupConflict } from "./warmup.ts";
 
 const NODES_MAX = 64;
 /** The maximum number of load generators in a run. */
@@ -270,9 +269,21 @@ const workload = settings({
       "all proportions; they must sum to 1.",
   }),
 })
-  .superRefine((settings, context) => {
-    const conflict = findWarmupConflict(settings);
-    if (conflict !== undefined) context.addIssue({ code: "custom", ...conflict });
+  .refine(({ warmup, cold }) => !warmup || !cold?.every(Boolean), {
+    message: "a cold store is measured without warm-up; remove either warmup or cold",
+    path: ["warmup"],
+  })
+  .refine(({ warmupTime, cold }) => !warmupTime || !cold?.every(Boolean), {
+    message: "a cold store is measured without warm-up; remove the warm-up time or cold",
+    path: ["warmupTime"],
+  })
+  .refine(({ warmupTime, warmup }) => !warmupTime || !warmup, {
+    message: "the warm-up has either a time or a number of operations; remove one of them",
+    path: ["warmupTime"],
+  })
+  .refine(({ warmupTime, time }) => !warmupTime || time !== undefined, {
+    message: "a timed warm-up requires a time for the measured phase too; add one, such as 15s",
+    path: ["warmupTime"],
   })
   .refine(({ name, trace }) => trace === undefined || name.includes(TRACE.name), {
     message:

@@ -143,8 +143,7 @@ export function explainWorkloadArgument(given: string, command: string): string 
 export function mergeSizes(sources: readonly WorkloadSource[], own: object): Sizes {
   const isOwn = (name: string) => {
     const { older = [] } = COMMAND_SETTINGS.find(({ flag }) => flag?.startsWith(`--${name} `))!;
-    const aliases = older.map((flag) => flag.slice(2).replace(/-(\w)/, (_, c) => c.toUpperCase()));
-    return [name, ...aliases].some((each) => each in own);
+    return name in own || older.some((flag) => flag.slice(2) in own);
   };
   const entries = sources.flatMap(({ sizes }) => Object.entries(sizes));
   const merged = Object.fromEntries(entries.filter(([name]) => !isOwn(name)));
