@@ -4,10 +4,9 @@ import fs from "node:fs";
 import { type LoopbackServer, serveOnLoopback } from "../../cluster/server/routes.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
-import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
+import type { PlannedTrial } from "../plan/planned-run.ts";
 import type { ExecuteSteps } from "../run/executor.ts";
 import type { RunObserver } from "../run/run-observer.ts";
-import { planEvenRing } from "../stores/cluster/measured-cluster.ts";
 
 /** Listens on a free port. */
 export function openLivePage(state: LiveExperiment): Promise<LoopbackServer> {
@@ -27,11 +26,6 @@ interface ActiveRun {
   total: number;
   opsPerSec: number;
   readonly rates: number[];
-  /**
-   * The ranges of the ring, in order. `until` is the end of a range, as a fraction of the ring from
-   * 0 to 1.
-   */
-  readonly ring?: readonly { readonly until: number; readonly node: string }[];
 }
 
 /** The state of an experiment as the page shows it. */
@@ -58,15 +52,8 @@ export class LiveExperiment {
     observer: RunObserver,
     execute: ExecuteSteps,
   ): ReturnType<ExecuteSteps> {
-    const [{ workload, cluster }] = trial.runs as [PlannedRun];
-    const current: ActiveRun = {
-      label: workload.name,
-      finished: 0,
-      total: 0,
-      opsPerSec: 0,
-      rates: [],
-      ...(cluster === undefined ? {} : { ring: listRingRanges(cluster) }),
-    };
+    const label = trial.runs[0]!.workload.name;
+    const current: ActiveRun = { label, finished: 0, total: 0, opsPerSec: 0, rates: [] };
     this.#current.add(current);
     let remaining = trial.runs.length;
     try {
@@ -101,21 +88,13 @@ function trackProgress(current: ActiveRun, progress: RunProgress): RunProgress {
     update: (state) => {
       const { finished, total, opsPerSec } = state;
       Object.assign(current, { finished, total, opsPerSec });
-      if (current.rates.push(Math.round(opsPerSec)) > RATES_MAX) current.rates.shift();
+      current.rates.push(Math.round(opsPerSec));
+      if (current.rates.length > RATES_MAX) current.rates.shift();
       progress.update(state);
     },
     end: (row) => progress.end(row),
     reportSkipped: (line) => progress.reportSkipped(line),
   };
-}
-
-function listRingRanges(
-  cluster: NonNullable<PlannedRun["cluster"]>,
-): NonNullable<ActiveRun["ring"]> {
-  const { nodes, tokens, owners } = planEvenRing(cluster.nodes, cluster.replicas);
-  return [...tokens].map((token, vnode) => {
-    return { until: token / 2 ** 32, node: nodes[owners[vnode]!]!.id };
-  });
 }
 
 function summariseRow(row: Row): object {

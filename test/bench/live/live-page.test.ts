@@ -49,8 +49,6 @@ test("state.json has the current run, its progress and the finished rows", async
     current: [{ label: "memory x3 r2 w2", finished: 500, total: 2000, rates: [480] }],
     rows: [{ engine: ROW.engine, opsPerSec: ROW.opsPerSec }],
   });
-  const { ring } = liveState.current![0] as { ring: { node: string }[] };
-  expect(new Set(ring.map(({ node }) => node))).toEqual(new Set(["n1", "n2", "n3"]));
   expect((await fetch(`${url}package.json`)).status).toBe(404);
   expect((await fetch(url, { method: "POST" })).status).toBe(405);
 });
@@ -67,7 +65,7 @@ test.skipIf(executable === undefined)(
       await tab.locator("#rows tr").waitFor();
       expect(await tab.locator("#note").textContent()).toBe("1 of 3 runs finished");
       expect(await tab.locator("#current p").textContent()).toContain("500 of 2,000 operations");
-      expect(await tab.locator("svg.ring path").count()).toBeGreaterThan(10);
+      expect(await tab.locator("svg.rate polyline").count()).toBe(1);
       // Set SHOT to a path to save a screenshot for manual inspection.
       if (process.env.SHOT !== undefined) await tab.screenshot({ path: process.env.SHOT });
     } finally {
