@@ -6,6 +6,7 @@ import { getDefaultCallSizes } from "../../workloads/db-bench/benchmarks.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
+import { toFlag } from "../system/usage.ts";
 import { isEmbedded } from "../targets.ts";
 import { type BatchLimits, type CallExcess, type CallLoad, findCallExcess } from "./call-limits.ts";
 import type { PlannedRun, RunAccess, RunWorkload } from "./planned-run.ts";
@@ -48,11 +49,6 @@ export function omitDefaultAccess<Settings extends RunAccess>(name: string, sett
   ) as Settings;
 }
 
-/** Returns the name of a setting as users know it from the command line. */
-export function formatAccessFlag(name: AccessSetting): string {
-  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
-}
-
 type WorkloadSettings = RunAccess & Pick<RunWorkload, "name" | "trace">;
 
 /** Refuses any of the settings for a trace or a workload file. */
@@ -60,7 +56,7 @@ export function findOwnCallsProblem(settings: WorkloadSettings): AccessProblem |
   const given = ACCESS_SETTING_NAMES.find((name) => settings[name] !== undefined);
   if (given === undefined) return undefined;
   const source = settings.trace ?? settings.name;
-  const reason = `${source} defines its own keys and calls; remove ${formatAccessFlag(given)}`;
+  const reason = `${source} defines its own keys and calls; remove ${toFlag(given)}`;
   return { reason, at: given };
 }
 
@@ -77,7 +73,7 @@ export function findAccessProblem(
   }
   const refuse = (setting: AccessSetting, missing: string): AccessProblem => {
     const isGiven = settings[setting] !== undefined;
-    const cause = isGiven ? formatAccessFlag(setting) : settings.name;
+    const cause = isGiven ? toFlag(setting) : settings.name;
     const reason = `${cause} requires ${missing}, which ${store} does not support`;
     return { reason, at: isGiven ? setting : "name", missing };
   };
@@ -98,7 +94,7 @@ export function findAccessProblem(
 
 function describeExcess(excess: CallExcess, settings: WorkloadSettings): AccessProblem {
   const { setting, missing, limit, sizeMax, isShared } = excess;
-  const flag = formatAccessFlag(setting);
+  const flag = toFlag(setting);
   const isGiven = settings[setting] !== undefined;
   const cause = isGiven ? `${flag} ${settings[setting]}` : settings.name;
   const smaller = sizeMax > 1 ? `${flag} ${sizeMax} or less` : `${flag} 1`;

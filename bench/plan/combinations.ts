@@ -151,9 +151,8 @@ function expandWorkloadsAndLoads(
 function expandComputations(settings: PartSettings): SettingChoice<object>[] {
   const { placement = [], detection = [], staleness = [] } = settings;
   const expand = (kind: Computation["kind"], all: readonly Lists[]) => {
-    return all
-      .flatMap((lists, i) => combine(lists, [kind, i]))
-      .map(({ value, paths }) => ({ value: { computed: { kind, ...value } }, paths }));
+    const choices = all.flatMap((lists, i) => combine(lists, [kind, i]));
+    return mapChoices(choices, (value) => ({ computed: { kind, ...value } }));
   };
   return [
     ...expand("placement", placement),
@@ -164,9 +163,7 @@ function expandComputations(settings: PartSettings): SettingChoice<object>[] {
 
 function expandStores({ address, start, ...lists }: StoreLists, path: Path) {
   const location = { ...(address === undefined ? {} : { address }), ...(start && { start }) };
-  return combine(lists, path).map(({ value, paths }) => {
-    return { value: { ...location, ...value }, paths };
-  });
+  return mapChoices(combine(lists, path), (value) => ({ ...location, ...value }));
 }
 
 function expandGroup<T extends { readonly as?: string }, Value>(
@@ -176,9 +173,7 @@ function expandGroup<T extends { readonly as?: string }, Value>(
 ): SettingChoice<object>[] {
   return list.flatMap(({ as, ...lists }, i) => {
     const named = toAliasField(name, as);
-    return choose(lists, [name, i]).map(({ value, paths }) => {
-      return { value: { [name]: value, ...named }, paths };
-    });
+    return mapChoices(choose(lists, [name, i]), (value) => ({ [name]: value, ...named }));
   });
 }
 
@@ -204,13 +199,10 @@ function expandWorkload(
   // A sequence is a single choice, which its first workload stands for until it is expanded.
   const name = sequence ? lists.name.slice(0, 1) : lists.name;
   const first = sequence && { sequence: { workloads: lists.name, position: 0 } };
-  const plain = combine({ ...lists, name }, path).map(({ value, paths }) => {
-    return { value: { workload: value, ...first }, paths };
-  });
-  const propertyChoices = combine(properties, [...path, "properties"]).map(({ value, paths }) => {
-    return { value: { properties: value }, paths };
-  });
-  return crossJoin(plain, propertyChoices);
+  return crossJoin(
+    mapChoices(combine({ ...lists, name }, path), (value) => ({ workload: value, ...first })),
+    mapChoices(combine(properties, [...path, "properties"]), (value) => ({ properties: value })),
+  );
 }
 
 function expandFaultTimelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
@@ -230,7 +222,6 @@ export type RunSettings = Omit<PlannedRun, "index" | "repeat" | "seed">;
 const DEFAULT_REPLICAS = 3;
 const DEFAULT_OPERATIONS = 100_000;
 const DEFAULT_SLOW_FACTOR = 10;
-const QUORUM: Consistency = { level: "QUORUM" };
 
 export function makeRun(combination: Combination, addresses: readonly string[] | undefined) {
   const { target, durability, cache, memory, load, store, rival, sequence, computed } = combination;
@@ -319,32 +310,16 @@ function buildCluster({
         )
       : expandPerDataCentre(keyspace.n, Object.keys(nodes));
   // Linearizable keys go through consensus, so R, W and read repair do not apply.
-  const { level, r, w, pr, pw, fanOut, repair } =
-    conflicts === "linearizable"
-      ? {
-          level: undefined,
-          r: undefined,
-          w: undefined,
-          pr: 0,
-          pw: 0,
-          ...({ fanOut: "all", repair: "background" } as const),
-        }
-      : consistency;
-  const { digests } = consistency;
+  const requests: Partial<typeof consistency> = conflicts === "linearizable" ? {} : consistency;
+  const { level, r, w, pr, pw, fanOut = "all", repair = "background", hedge, digests } = requests;
   const accepts = (name: string) => hasEffect(`cluster.${name}`, target);
   return {
     nodes,
     replicas,
     conflicts,
     sloppy: keyspace.quorum === "sloppy",
-    read: {
-      ...(r === undefined ? toLevelConsistency(level) : toConsistency(r)),
-      ...toPrimariesConsistency(pr),
-    },
-    write: {
-      ...(w === undefined ? toLevelConsistency(level) : toConsistency(w)),
-      ...toPrimariesConsistency(pw),
-    },
+    read: toConsistency(r ?? level, pr),
+    write: toConsistency(w ?? level, pw),
     fanOut,
     repair,
     wanMs: cluster.wan,
@@ -353,21 +328,17 @@ function buildCluster({
     ...(accepts("slow") && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
     ...(accepts("hints") && cluster.hints === false && { hints: false }),
     ...(startsNodeProcesses(target) && cluster.antiEntropy === false && { antiEntropy: false }),
-    ...(conflicts !== "linearizable" && consistency.hedge && { hedge: true }),
-    ...(conflicts !== "linearizable" && digests !== undefined && { digests }),
+    ...(hedge && { hedge: true }),
+    ...(digests !== undefined && { digests }),
   };
 }
 
-function toLevelConsistency(level: Consistency["level"] | undefined): Consistency {
-  return level === undefined ? QUORUM : { level };
-}
-
-function toConsistency(requested: number | NonNullable<Consistency["level"]>): Consistency {
-  return typeof requested === "number" ? { count: requested } : { level: requested };
-}
-
-function toPrimariesConsistency(count: number): Consistency {
-  return count === 0 ? {} : { primaries: count };
+function toConsistency(
+  requested: number | Consistency["level"] = "QUORUM",
+  primaries = 0,
+): Consistency {
+  const size = typeof requested === "number" ? { count: requested } : { level: requested };
+  return primaries === 0 ? size : { ...size, primaries };
 }
 
 function expandPerDataCentre(
@@ -397,7 +368,7 @@ function findDefaultLengths({ target, workload, load, sequence, faults }: Combin
   // The start of a trace that is replayed in time is as much a part of it as the rest.
   if (load.speed !== undefined) return { operations, warmup: 0 };
   if (operations > 0) return { operations, warmup: computeDefaultWarmup(operations) };
-  const { offer } = buildLoad(load, target);
+  const offer = buildLoadModel(load);
   // Faults and changes of the rate keep their times, so a warm-up would hide the early ones.
   const changes = Boolean(faults?.timeline.length) || (offer.kind === "open" && offer.change);
   const isSteady = isSteadyWorkload(name) && !changes && !isSimulated(target);
@@ -473,11 +444,8 @@ export function getSingleCombination(part: PartSettings): Combination {
 }
 
 /** In the result, `offer` is the load model: a closed loop, or an open loop with its rate. */
-function buildLoad(
-  { rate, arrivals, highest, thinkTime, speed, ...rest }: Combination["load"],
-  target: TargetKind,
-): PlannedLoad {
-  const { writeRate, recordLatency, ...others } = rest;
+function buildLoad(load: Combination["load"], target: TargetKind): PlannedLoad {
+  const { rate, arrivals, highest, thinkTime, speed, writeRate, recordLatency, ...others } = load;
   const applicable = keepApplicable(target, "load", others);
   const { clients: _, cores: __, waitForCompactions: ___, ...conditions } = applicable;
   return {
@@ -485,17 +453,12 @@ function buildLoad(
     ...toConditionsField(conditions),
     ...(writeRate !== undefined && { writerOpsPerSec: writeRate }),
     ...(recordLatency !== undefined && { latency: recordLatency }),
-    offer: buildLoadModel({ rate, arrivals, highest, thinkTime, speed }),
+    offer: buildLoadModel(load),
   };
 }
 
-type LoadModelSetting = "rate" | "arrivals" | "highest" | "thinkTime" | "speed";
-type LoadModelSettings = {
-  readonly [Name in LoadModelSetting]: Combination["load"][Name];
-};
-
-function buildLoadModel(settings: LoadModelSettings): LoadModel {
-  const { rate, arrivals, highest, thinkTime, speed } = settings;
+function buildLoadModel(load: Combination["load"]): LoadModel {
+  const { rate, arrivals, highest, thinkTime, speed } = load;
   if (speed !== undefined) {
     // `fitToTrace` sets the rate, once the trace has been read.
     return { kind: "open", arrivals: "constant", schedule: "shared", ratePerSec: 1, speed };
@@ -538,9 +501,9 @@ type Lists = Readonly<Record<string, unknown>>;
 /** More combinations than this are almost certainly an error, and would exhaust memory. */
 const CHOICES_MAX = 100_000;
 
-/** Returns one choice for each value of a list. */
-function toChoices<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
-  return values.map((value, i) => ({ value, paths: [[...path, i]] }));
+/** Converts the value of each choice, and keeps its paths. */
+function mapChoices<T, U>(choices: readonly SettingChoice<T>[], convert: (value: T) => U) {
+  return choices.map(({ value, paths }): SettingChoice<U> => ({ value: convert(value), paths }));
 }
 
 /** Returns the Cartesian product of the lists. Undefined lists are omitted. */
@@ -548,8 +511,8 @@ function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach
   let choices: SettingChoice<object>[] = [{ value: {}, paths: [] }];
   for (const [name, values] of Object.entries(lists)) {
     if (values === undefined) continue;
-    const named = toChoices(values as readonly unknown[], [...path, name]).map((choice) => {
-      return { ...choice, value: { [name]: choice.value } };
+    const named = (values as readonly unknown[]).map((value, i) => {
+      return { value: { [name]: value }, paths: [[...path, name, i]] };
     });
     choices = crossJoin(choices, named);
   }

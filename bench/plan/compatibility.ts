@@ -2,6 +2,7 @@
 // them, and that requests can succeed.
 
 import { ClusterError } from "../../cluster/errors.ts";
+import type { Keyspace } from "../../cluster/keyspace.ts";
 import { computeNodeKeyBytesMax, findMissingNodeCapability } from "../../cluster/node-engine.ts";
 import { restrictCapabilities } from "../../engines/drivers/description.ts";
 import type { Capabilities } from "../../engines/engine.ts";
@@ -42,9 +43,7 @@ import { isDbBenchRun } from "./db-bench-runs.ts";
 import { describeEmptiedStore } from "./emptied-store.ts";
 import {
   findBatchProblem,
-  findColdStartProblem,
   findDurabilityProblem,
-  findGeneratorProblem,
   findSizeProblem,
   listSizeRequirements,
 } from "./engine-limits.ts";
@@ -130,9 +129,10 @@ function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility 
       at: "engine",
     };
   }
-  const coldProblem = findColdStartProblem(run, supports, engine);
-  if (coldProblem !== undefined)
-    return { reason: coldProblem, at: "cold", alternativeCause: "engine" };
+  if (run.cold && !supports.persistent) {
+    const problem = `${engine} does not store data in files, so a cold start is not supported`;
+    return { reason: `${problem}; remove cold`, at: "cold", alternativeCause: "engine" };
+  }
   return isSimulated(target) ? checkCosts(cluster!, engine) : undefined;
 }
 
@@ -150,10 +150,11 @@ function checkCosts({ costs, slow }: MeasuredCluster, engine: string): Incompati
 }
 
 function checkGenerators(run: RunSettings, supports: Capabilities): Incompatibility | undefined {
-  const generatorProblem = findGeneratorProblem(run);
-  if (generatorProblem !== undefined)
-    return { reason: generatorProblem, at: "cores", alternativeCause: "clients" };
-  const { target, engine, cores = 1, workload } = run;
+  const { target, engine, cores = 1, clients, workload } = run;
+  if (cores > clients) {
+    const reason = `${cores} load generators require at least ${cores} clients, got ${clients}`;
+    return { reason, at: "cores", alternativeCause: "clients" };
+  }
   if (cores === 1) return undefined;
   if (workload.trace !== undefined && !isEmbedded(target)) {
     const reason = "this target replays a trace with only one load generator; remove cores";
@@ -291,20 +292,17 @@ function checkCluster(
     };
   }
   try {
-    const keyspace = createMeasuredKeyspace("data", cluster, durability);
-    return checkQuorumSizes(() => checkQuorums(keyspace, cluster), cluster);
+    return checkQuorumSizes(createMeasuredKeyspace("data", cluster, durability), cluster);
   } catch (error) {
     return { reason: toReason(error), at: "conflicts" };
   }
 }
 
 /** Names R or W as the cause, depending on which is too large. */
-function checkQuorumSizes(
-  check: () => void,
-  { read, write }: MeasuredCluster,
-): Incompatibility | undefined {
+function checkQuorumSizes(keyspace: Keyspace, cluster: MeasuredCluster) {
+  const { read, write } = cluster;
   try {
-    check();
+    checkQuorums(keyspace, cluster);
     return undefined;
   } catch (error) {
     const reason = toReason(error);

@@ -21,15 +21,6 @@ export function findDurabilityProblem(
   return `${subject} does not support durability ${durability}, only ${supported.join(", ")}`;
 }
 
-export function findColdStartProblem(
-  { cold = false }: Pick<PlannedRun, "cold">,
-  { persistent }: Supports<"persistent">,
-  subject = "it",
-): string | undefined {
-  if (!cold || persistent) return undefined;
-  return `${subject} does not store data in files, so a cold start is not supported; remove cold`;
-}
-
 /** Only an engine applies a batch as one write; other stores get one request per key. */
 export function findBatchProblem(
   { target }: Pick<PlannedRun, "target">,
@@ -40,15 +31,6 @@ export function findBatchProblem(
   const isRequired = workload instanceof StepWorkload && workload.requires.includes("atomicBatch");
   if (!isRequired || (isEmbedded(target) && supports.atomicBatch)) return undefined;
   return `${subject} does not support atomic batches`;
-}
-
-/** Checks that each load generator has at least one client. This applies to every store. */
-export function findGeneratorProblem({
-  cores = 1,
-  clients,
-}: Pick<PlannedRun, "cores" | "clients">): string | undefined {
-  if (cores <= clients) return undefined;
-  return `${cores} load generators require at least ${cores} clients, got ${clients}`;
 }
 
 interface SizeRequirement {

@@ -52,12 +52,9 @@ export async function findRate(
     if (hasPassed) [best, passingRate] = [row, rate];
     else [worst, failingRate] = [row, rate];
     if (failingRate / passingRate <= CONVERGENCE_RATIO) break;
-    rate =
-      passingRate === 0
-        ? failingRate / 2
-        : failingRate === Number.POSITIVE_INFINITY
-          ? passingRate * 2
-          : geometricMean(passingRate, failingRate);
+    if (passingRate === 0) rate = failingRate / 2;
+    else if (failingRate === Number.POSITIVE_INFINITY) rate = passingRate * 2;
+    else rate = Math.sqrt(passingRate * failingRate);
   }
   const limits = formatLatencyLimits(search);
   const note = `highest rate with ${limits} among those tried: ${tried.join(", ")}`;
@@ -76,8 +73,4 @@ function meetsLimits(search: RateSearch, row: Row): boolean {
   return PERCENTILES.every(
     (name) => latencyNs[name] <= (search[name] ?? Number.POSITIVE_INFINITY) * 1e6,
   );
-}
-
-function geometricMean(low: number, high: number): number {
-  return Math.sqrt(low * high);
 }

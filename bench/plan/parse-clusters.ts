@@ -18,7 +18,7 @@ import {
   type MeasuredCluster,
   sumCentreCounts,
 } from "../stores/cluster/measured-cluster.ts";
-import { UsageError } from "../system/usage.ts";
+import { toFlag, UsageError } from "../system/usage.ts";
 import { listCombinations, makeRun } from "./combinations.ts";
 
 const FIELDS = new SpecFields("cluster", [], CLUSTER_SETTINGS);
@@ -117,6 +117,5 @@ function rejectFlags(
 ): void {
   const given = names.find((name) => spec[name] !== undefined);
   if (given === undefined) return;
-  const flag = given === "fanOut" ? "fan-out" : given;
-  throw new UsageError(`--${flag} ${reason}, or remove --${flag}`);
+  throw new UsageError(`${toFlag(given)} ${reason}, or remove ${toFlag(given)}`);
 }

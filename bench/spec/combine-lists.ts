@@ -1,6 +1,6 @@
 // Expands flags with several values, such as `--value 400,1KiB`, into their Cartesian product.
 
-import { UsageError } from "../system/usage.ts";
+import { toFlag, UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";
 
 /** Each combination is planned by itself, and most take a minute or more to measure. */
@@ -50,10 +50,7 @@ function checkCombinationCount(
   if (count <= countMax) return;
   const flags = lists
     .filter(([, values]) => values.length > 1)
-    .map(([name, values]) => {
-      const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-      return `${values.length} of --${flag}`;
-    });
+    .map(([name, values]) => `${values.length} of ${toFlag(name)}`);
   throw new UsageError(
     `the lists make ${count} combinations (${flags.join(" × ")}), but at most ` +
       `${countMax} are allowed; shorten a list, or run several commands`,

@@ -85,3 +85,8 @@ export function parseList(flag: string, text: string): string[] {
   if (names.length === 0) throw new UsageError(`${flag} requires at least one value`);
   return names;
 }
+
+/** Returns the flag of a field or a setting: `--fan-out` for `fanOut`. */
+export function toFlag(name: string): string {
+  return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}

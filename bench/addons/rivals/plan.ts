@@ -3,14 +3,14 @@
 
 import { isDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import type { FoundRivals, NamedRival } from "../../addon-stores.ts";
-import { ACCESS_SETTING_NAMES, formatAccessFlag } from "../../plan/access.ts";
+import { ACCESS_SETTING_NAMES } from "../../plan/access.ts";
 import type { RunSettings } from "../../plan/combinations.ts";
 import type { Incompatibility } from "../../plan/settings-validator.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { DB_BENCH } from "../../spec/external-stores.ts";
 import { parseBytes } from "../../spec/numbers.ts";
 import type { PartSettings } from "../../spec/table.ts";
-import { UsageError } from "../../system/usage.ts";
+import { toFlag, UsageError } from "../../system/usage.ts";
 import { PACING_ADVICE } from "./db-bench/pacing.ts";
 import { findDbBench, findRival, readDbBenchCacheBytes } from "./db-bench/program.ts";
 
@@ -62,7 +62,7 @@ function findRivalProblem(run: RunSettings): string | undefined {
     return `runs only the benchmarks of db_bench, not ${workload.name}`;
   if (Object.keys(workload.properties).length > 0) return "does not accept properties";
   const setting = ACCESS_SETTING_NAMES.find((name) => workload[name] !== undefined);
-  if (setting !== undefined) return `does not accept ${formatAccessFlag(setting)}`;
+  if (setting !== undefined) return `does not accept ${toFlag(setting)}`;
   if (workload.name === "multireadrandom") return "cannot be told how many keys a read gets";
   if (cold) return "cannot start on a cold store";
   if (waitForCompactions) return "cannot make its writes wait for compactions";
