@@ -2,6 +2,7 @@
 // process that coordinates the benchmark) at a time. It accepts cluster addresses and named
 // workloads from the runner, but never a file path.
 
+import { promisify } from "node:util";
 import {
   logVerbosity,
   Server,
@@ -103,14 +104,10 @@ export class Agent {
       });
     };
     server.addService(AGENT_SERVICE, { Run } as UntypedServiceImplementation);
-    const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync(listen, createServerCredentials(identity), (error, bound) => {
-        if (error === null) resolve(bound);
-        else {
-          const advice = "check whether the address is already in use, or choose another address";
-          reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${listen}: ${advice}`));
-        }
-      });
+    const bind = promisify(server.bindAsync.bind(server));
+    const port = await bind(listen, createServerCredentials(identity)).catch(() => {
+      const advice = "check whether the address is already in use, or choose another address";
+      throw new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${listen}: ${advice}`);
     });
     return new Agent(server, listen.replace(/:\d+$/, `:${port}`));
   }

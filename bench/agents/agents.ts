@@ -17,6 +17,7 @@ import {
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
 import { CHANNEL_OPTIONS, explainFailure } from "../../cluster/transport/grpc/dial.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
+import { sum } from "../../engines/sum.ts";
 import { formatNanoseconds, formatRate } from "../../reports/format.ts";
 import { decodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
@@ -79,7 +80,7 @@ export class Agents {
     destination: LoadDestination,
     onWritten?: OnWrittenKeys,
   ): Promise<MeasuredOutcome> {
-    const { signal, clients, operations, onProgress } = options;
+    const { signal, onProgress } = options;
     // A fatal error on an agent must end the run, because only its message reaches this process.
     const parts = divideLoad({ ...options, keepsFailed: false }, shared, this.#agents.length);
     // Wait for every agent to respond, even after a failure, before sending any of them another
@@ -97,7 +98,8 @@ export class Agents {
       if (!warmingUp.delete(agent) || warmingUp.size > 0) return;
       for (const connection of this.#agents) connection.measure();
     };
-    const aggregator = new ProgressAggregator(this.#agents.map(({ address }) => address));
+    const addresses = this.#agents.map(({ address }) => address);
+    const aggregator = new ProgressAggregator(addresses);
     options.onBegin?.();
     const atMs =
       nowMs() + BEGIN_MARGIN_MS + Math.max(...this.#agents.map(({ roundTripMs }) => roundTripMs));
@@ -116,11 +118,10 @@ export class Agents {
         }
       }),
     );
-    const addresses = this.#agents.map(({ address }) => address);
     const samples = results.flatMap((each) => ("value" in each && each.value.sample) || []);
     options.sample?.merge(samples);
     if (samples.length < results.length) options.sample?.forget();
-    return mergeAgentResults(results, { addresses, clients, operations });
+    return mergeAgentResults(results, addresses, options);
   }
 
   close(): void {
@@ -128,12 +129,11 @@ export class Agents {
   }
 }
 
-type RequestedTotals = Pick<RunOptions, "clients" | "operations">;
-
 /** Merges the results of the agents that finished. Throws the first error if none did. */
 function mergeAgentResults(
   results: readonly PromiseSettledResult<GeneratorPart>[],
-  { addresses, ...requested }: { readonly addresses: readonly string[] } & RequestedTotals,
+  addresses: readonly string[],
+  requested: Pick<RunOptions, "clients" | "operations">,
 ): MeasuredOutcome {
   const finished = results.flatMap((each, i) => {
     return each.status === "fulfilled" ? [{ part: each.value, agent: addresses[i]! }] : [];
@@ -179,19 +179,16 @@ class ProgressAggregator {
     this.#latest.set(agent, progress);
     this.#latencies.add(decodeBase64(latencies));
     const all = [...this.#latest];
-    const sumField = (name: "finished" | "total" | "opsPerSec") => {
-      return all.reduce((sum, [, latest]) => sum + latest[name], 0);
-    };
     const [slowest] = all.toSorted(([, a], [, b]) => a.opsPerSec - b.opsPerSec);
     const [slowestIndex, { opsPerSec }] = slowest!;
     const p99 = formatNanoseconds(this.#latencies.valueAtPercentile(99));
     const lost = this.#lost.length === 0 ? "" : `, lost agents: ${this.#lost.join(", ")}`;
     const slow = `slowest ${this.#addresses[slowestIndex]} at ${formatRate(opsPerSec)} ops/s`;
     return {
-      finished: sumField("finished"),
-      total: sumField("total"),
-      opsPerSec: sumField("opsPerSec"),
-      succeeded: all.reduce((sum, [, latest]) => sum + (latest.succeeded ?? latest.finished), 0),
+      finished: sum(all, ([, latest]) => latest.finished),
+      total: sum(all, ([, latest]) => latest.total),
+      opsPerSec: sum(all, ([, latest]) => latest.opsPerSec),
+      succeeded: sum(all, ([, latest]) => latest.succeeded ?? latest.finished),
       elapsedNs: progress.elapsedNs,
       more: `p99 ${p99}, ${slow}${lost}`,
     };

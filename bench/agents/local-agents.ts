@@ -1,6 +1,6 @@
 // Runs agents as local processes, to send load to a cluster from several cores.
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { waitForFirstLine } from "../stores/cluster/process-cluster.ts";
 import { createChildEnvironment } from "../system/process/child-environment.ts";
@@ -23,29 +23,17 @@ export async function startLocalAgents(
 ): Promise<{ readonly agents: Agents; readonly close: () => void }> {
   const args = [COMMAND, "agent", "--listen", "127.0.0.1:0", "--json", "--until-eof"];
   if (tls !== undefined) args.push("--cluster-tls", tls);
-  const children: ChildProcess[] = Array.from({ length: count }, () => {
+  using started = new DisposableStack();
+  const children = Array.from({ length: count }, () => {
     const child = spawn(process.execPath, args, { env: createChildEnvironment() });
     killOnExit(child, "process");
+    started.defer(() => void child.kill());
     child.stderr.setEncoding("utf8").on("data", (text: string) => onOutput?.("stderr", text));
     return child;
   });
-  const end = () => {
-    for (const child of children) child.kill();
-  };
-  try {
-    const lines = await Promise.all(
-      children.map((child) => waitForFirstLine(child.stdout!, child)),
-    );
-    const agents = await Agents.connect(lines.map((line) => JSON.parse(line).address));
-    return {
-      agents,
-      close: () => {
-        agents.close();
-        end();
-      },
-    };
-  } catch (error) {
-    end();
-    throw error;
-  }
+  const lines = await Promise.all(children.map((child) => waitForFirstLine(child.stdout, child)));
+  const agents = await Agents.connect(lines.map((line) => JSON.parse(line).address));
+  started.defer(() => agents.close());
+  const running = started.move();
+  return { agents, close: () => running.dispose() };
 }

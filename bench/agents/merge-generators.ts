@@ -47,9 +47,7 @@ export function mergeGenerators(
   const { cutShortOf: _, nativeClients: __, ...first } = outcomes[0]!;
   const notes = outcomes.flatMap((outcome) => outcome.notes);
   const failed = outcomes.find(({ failure }) => failure !== undefined);
-  const invalidReason = outcomes.find(
-    (outcome) => outcome.invalidReason !== undefined,
-  )?.invalidReason;
+  const [invalidReason] = outcomes.flatMap((outcome) => outcome.invalidReason ?? []);
   const done = sum(outcomes.map((outcome) => outcome.operations));
   const calls = sum(outcomes.map((outcome) => outcome.calls ?? outcome.operations));
   const isCutShort =
@@ -57,12 +55,8 @@ export function mergeGenerators(
   const all: Histogram = mergeHistograms(parts.map(({ latencies }) => latencies));
   const costs = outcomes.flatMap(({ watched }) => watched?.costs ?? []);
   const warmups = outcomes.map(({ warmup }) => warmup);
-  const inserts = outcomes.map((outcome) => {
-    return sum(
-      outcome.perOperation
-        .filter((result) => getOperationName(result) === "INSERT")
-        .map(({ count }) => count),
-    );
+  const inserts = outcomes.map(({ perOperation }) => {
+    return sum(perOperation, ({ operation, count }) => (operation === "INSERT" ? count : 0));
   });
   return {
     ...first,
@@ -209,20 +203,8 @@ function mergeByName(parts: readonly Interval["serviceHistograms"][]): Histogram
 export function mergePerOperation(
   outcomes: readonly Pick<RunOutcome, "perOperation">[],
 ): OperationResult[] {
-  const names = [
-    ...new Set(outcomes.flatMap((outcome) => outcome.perOperation.map(getOperationName))),
-  ];
-  return names.map((name) =>
-    mergeOperation(
-      outcomes.flatMap((outcome) =>
-        outcome.perOperation.filter((result) => getOperationName(result) === name),
-      ),
-    ),
-  );
-}
-
-function getOperationName({ operation }: OperationResult): string {
-  return operation;
+  const all = outcomes.flatMap(({ perOperation }) => perOperation);
+  return [...Map.groupBy(all, ({ operation }) => operation).values()].map(mergeOperation);
 }
 
 function mergeOperation(results: readonly OperationResult[]): OperationResult {
@@ -230,7 +212,7 @@ function mergeOperation(results: readonly OperationResult[]): OperationResult {
   for (const [name, count] of results.flatMap((result) => Object.entries(result.returns))) {
     returns[name] = (returns[name] ?? 0) + count;
   }
-  const merged = mergeServiceTimes(results);
+  const merged = mergeHistograms(results.map(({ serviceHistogram }) => serviceHistogram));
   const responses = mergeHistograms(results.map(({ responseHistogram }) => responseHistogram));
   return {
     operation: results[0]!.operation,
@@ -243,11 +225,6 @@ function mergeOperation(results: readonly OperationResult[]): OperationResult {
       ? {}
       : { response: responses.summary(), responseHistogram: encodeBase64(responses) }),
   };
-}
-
-/** Merges the service time histograms of several results. */
-function mergeServiceTimes(results: readonly OperationResult[]): Histogram {
-  return mergeHistograms(results.map(({ serviceHistogram }) => serviceHistogram));
 }
 
 function mergeHistograms(encoded: readonly (string | undefined)[]): Histogram {
