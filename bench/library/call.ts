@@ -4,6 +4,7 @@
 //  I1. Benchmarks started from one thread run sequentially, since they would slow each other down.
 //  I2. A call rejects if and only if the command would exit with 64 (usage) or 70 (failure).
 
+import { aborted } from "node:util";
 import { EngineError } from "../../engines/errors.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
@@ -110,7 +111,7 @@ export class LibraryCall {
     const signal = AbortSignal.any([listenerFailure, this.#options.signal ?? []].flat());
     const earlier = queue;
     // An aborted call measures nothing, so it does not need to wait for earlier calls.
-    const done = waitUnlessAborted(earlier, signal).then(() => {
+    const done = Promise.race([earlier, aborted(signal, this)]).then(() => {
       checkPlatform();
       return work(this.#createContext(signal));
     });
@@ -176,12 +177,4 @@ function checkPlatform(): void {
   const problem =
     findPlatformProblem(process.platform) ?? findNodeVersionProblem(process.versions.node);
   if (problem !== undefined) throw new EngineError("ENGINE_UNAVAILABLE", problem);
-}
-
-function waitUnlessAborted(promise: Promise<unknown>, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener("abort", () => resolve(), { once: true });
-    void promise.then(() => resolve());
-  });
 }

@@ -12,8 +12,7 @@ const firstHashes = new Map<string, string>();
 export function checkCodeUnchanged(runs: Parameters<typeof hashCode>[0]): void {
   for (const { path: name, sha256 } of hashCode(runs)) {
     const file = path.resolve(toModulePath(name));
-    if (!firstHashes.has(file)) firstHashes.set(file, sha256);
-    if (firstHashes.get(file) === sha256) continue;
+    if (firstHashes.getOrInsert(file, sha256) === sha256) continue;
     const reason = "Node caches the old code";
     const problem = `${name} has changed since this process loaded it, and ${reason}`;
     throw new UsageError(`${problem}; start a new process`);
