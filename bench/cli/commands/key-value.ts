@@ -203,17 +203,13 @@ async function write(
   });
 }
 
-function connectToTarget(target: AdminTarget): ReturnType<typeof connectToCluster> {
-  const cluster = target.listAddresses().join(",");
-  return connectToCluster(target.context, { ...target.flags, cluster });
-}
-
 async function withClient<T>(
   context: CliContext,
   flags: RequestFlags,
   run: (target: RequestTarget) => Promise<T>,
 ): Promise<T> {
-  const connection = await connectToTarget(new AdminTarget(context, flags));
+  const cluster = new AdminTarget(context, flags).listAddresses().join(",");
+  const connection = await connectToCluster(context, { ...flags, cluster });
   try {
     const { client, keyspaces } = connection;
     const names = keyspaces.map((each) => each.name);

@@ -14,7 +14,7 @@ import { sleep } from "../../../measure/time/timer.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { listNextSteps } from "./advice.ts";
-import { type MemberSurvey, surveyMembers } from "./survey.ts";
+import { surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 
 const POLL_INTERVAL_MS = 250;
@@ -22,12 +22,14 @@ const POLLS_PER_REPORT = 20;
 /** A node reports a failed write for five seconds, even if the cause is gone. */
 const FAILING_POLLS_MAX = 28;
 
+interface RepairFlags extends TargetFlags {
+  readonly wait?: true;
+}
+
 interface NodeReport {
   readonly done: readonly string[];
   readonly skipped: readonly string[];
 }
-
-type NodeTask = (admin: AdminClient, node: string, survey: MemberSurvey) => Promise<NodeReport>;
 
 export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const repair = new Command("repair")
@@ -35,45 +37,35 @@ export function createRepairCommand(context: CliContext, done: (exit: Exit) => v
     .description("start to compare and repair the replicas of a node; with --dir, of every node")
     .option("--wait", "return only when the replicas have been repaired")
     .addHelpText("after", "\nExits with 2 if a replica is down, and names what it skipped.")
-    .action(async (flags: TargetFlags & { readonly wait?: true }) => {
-      const task = createRepairTask(context, flags.wait === true);
-      const target = new AdminTarget(context, flags);
-      done(await runOnNodes(target, await surveyMembers(target), flags.dir !== undefined, task));
-    });
+    .action(async (flags: RepairFlags) => done(await repairNodes(context, flags)));
   return addTargetFlags(repair);
 }
 
-async function runOnNodes(
-  target: AdminTarget,
-  survey: MemberSurvey,
-  isAll: boolean,
-  task: NodeTask,
-): Promise<Exit> {
+async function repairNodes(context: CliContext, flags: RepairFlags): Promise<Exit> {
+  const target = new AdminTarget(context, flags);
+  const survey = await surveyMembers(target);
   const { cluster, node, members } = survey.status;
+  const state = flags.wait
+    ? "has repaired its replicas"
+    : "has started to repair its replicas in the background";
+  const repair = async (admin: AdminClient, id: string): Promise<NodeReport> => {
+    const started = await admin.repair();
+    const response = flags.wait ? await waitForRepair(context, admin, id, started) : started;
+    return describeRepair(id, response, survey.down, `${id} ${state}`);
+  };
   const reports: NodeReport[] = await Promise.all(
-    !isAll
-      ? [target.call((admin) => task(admin, node, survey))]
+    flags.dir === undefined
+      ? [target.call((admin) => repair(admin, node))]
       : members.map(async ({ id, address }) => {
           if (survey.down.includes(id)) return { done: [], skipped: [`${id}, which is down`] };
-          return target.callNode(`${cluster}@${address}`, (admin) => task(admin, id, survey));
+          return target.callNode(`${cluster}@${address}`, (admin) => repair(admin, id));
         }),
   );
   const skipped = reports.flatMap((report) => report.skipped).map((text) => `skipped ${text}`);
   const steps = skipped.length === 0 ? [] : listNextSteps(target, survey);
   const lines = [...reports.flatMap(({ done }) => done), ...skipped, ...steps];
-  target.context.out(`${lines.join("\n")}\n`);
+  context.out(`${lines.join("\n")}\n`);
   return skipped.length === 0 ? Exit.ok : Exit.inconclusive;
-}
-
-function createRepairTask(context: CliContext, waits: boolean): NodeTask {
-  return async (admin, node, { down }) => {
-    const started = await admin.repair();
-    const response = waits ? await waitForRepair(context, admin, node, started) : started;
-    const state = waits
-      ? "has repaired its replicas"
-      : "has started to repair its replicas in the background";
-    return describeRepair(node, response, down, `${node} ${state}`);
-  };
 }
 
 /** Returns the peers as they are at the end, since one that goes down is not waited for. */
