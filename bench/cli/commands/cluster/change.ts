@@ -29,7 +29,7 @@ import {
   finishLocalChange,
   listChangedNodes,
 } from "./local-change.ts";
-import { describeMove } from "./status.ts";
+import { formatRingShare } from "./status.ts";
 import { type MemberSurvey, surveyMembers } from "./survey.ts";
 import { AdminTarget, addTargetFlags, type TargetFlags } from "./target.ts";
 
@@ -257,7 +257,7 @@ class ChangeCommand {
       this.#printCompleted(response, nodes);
       return;
     }
-    const moved = describeMove(response.moved, survey.ring, nodes.removed);
+    const moved = `${formatRingShare(response.moved)} of the ring`;
     this.#print(response, [`${dryRun ? "would move" : "moves"} ${moved}`, ...response.warnings]);
     if (dryRun) return;
     if (survey.down.some((id) => !gone || !nodes.removed.includes(id)))

@@ -17,7 +17,7 @@ import {
   stopAll,
 } from "../../../stores/cluster/process-cluster.ts";
 import { isRingMember, sendChange, waitForChange } from "./change-steps.ts";
-import { describeMove } from "./status.ts";
+import { formatRingShare } from "./status.ts";
 import { listSilentNodes, type MemberSurvey, surveyMembers } from "./survey.ts";
 import type { AdminTarget } from "./target.ts";
 
@@ -71,7 +71,7 @@ export async function finishLocalChange(
   { added, removed }: ChangedNodes,
 ): Promise<void> {
   const { context } = target;
-  context.warn(`moving ${describeMove(moved, before.ring, removed)}`);
+  context.warn(`moving ${formatRingShare(moved)} of the ring`);
   const status = await waitForChange(target, before.status.epoch);
   const undone = [
     ...added.filter((id) => !isRingMember(status, id)).map((id) => `${id} did not join`),

@@ -152,18 +152,6 @@ function computeShare(ring: Ring, id: string): number {
   return owned.reduce((sum, vnode) => sum + ring.sizeOf(vnode), 0) / RING_POSITIONS;
 }
 
-function formatRingShare(fraction: number): string {
+export function formatRingShare(fraction: number): string {
   return `${(100 * fraction).toFixed(1)} %`;
-}
-
-/**
- * Describes the fraction that changes owner. A change also evens out the shares of the other nodes,
- * so this may exceed the share that `status` shows for the removed nodes.
- */
-export function describeMove(moved: number, ring: Ring, removed: readonly string[]): string {
-  const total = formatRingShare(moved);
-  const share = formatRingShare(removed.reduce((sum, id) => sum + computeShare(ring, id), 0));
-  if (removed.length === 0 || share === total) return `${total} of the ring`;
-  const own = `the ring share of ${removed.join(", ")} (${share})`;
-  return `${total} of the ring: ${own}, and the rest to balance the other nodes`;
 }

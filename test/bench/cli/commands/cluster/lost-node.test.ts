@@ -67,9 +67,8 @@ test("the printed commands replace a lost node, with every key intact", async ()
     expect(err).toContain(`\`ringbench cluster replace n1 --gone --dir ${dir}\``);
   }
   const preview = (await runInFolder("replace", "n1", "--gone", "--dry-run")).out;
-  const [, share] = /^n1 .* (\S+ %) /m.exec(status.out)!;
   expect(preview).toContain("would replace n1 with n4, which would be started\n");
-  expect(preview).toMatch(new RegExp(`would move .* of the ring.*ring share of n1 \\(${share}`));
+  expect(preview).toMatch(/^would move [\d.]+ % of the ring$/m);
   expect(listRunning()).toEqual(["n2", "n3"]);
 
   await paste(status, "replace");
