@@ -259,12 +259,8 @@ function formatConformReport(
       `${partial ? "was only partially tested" : verdict}: ${counts}`,
   );
   if (syncAdvice !== undefined) lines.push(syncAdvice);
-  if (!document.conforms) {
-    lines.push("Broken rules:");
-    const texts = new Map(document.cases.map(({ rule, ruleText }) => [rule, ruleText]));
-    for (const rule of document.brokenRules) lines.push(`  ${rule}: ${texts.get(rule)}`);
-    if (withBench) lines.push("The benchmark was skipped, since the engine is incorrect.");
-  }
+  if (withBench && !document.conforms)
+    lines.push("The benchmark was skipped, since the engine is incorrect.");
   lines.push("");
   if (document.benchmark !== undefined) lines.push(formatBenchmark(document.benchmark), "");
   return lines.join("\n");
