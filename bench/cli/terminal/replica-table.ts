@@ -9,6 +9,7 @@ import {
 import { formatBytes, formatPercent } from "../../../reports/format.ts";
 import { escapeControlCharacters, toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import type { Span, TextLine } from "../../../reports/text/layout/table.ts";
+import { wrapText } from "../../../reports/text/layout/wrap.ts";
 
 const GAP = "  ";
 const STATE_COLUMN = 3;
@@ -41,14 +42,14 @@ export function formatReplicaTable(report: KeyReport, width: number): TextLine[]
     [{ text: `${pad(head).join("")}value`, style: "bold" }],
     ...lines,
     "",
-    ...notes.flatMap((note) => wrapWords(toSingleLine(note), width, GAP)),
+    ...notes.flatMap((note) => wrapText(note, width, GAP)),
   ];
 }
 
 function listRows(replica: ReplicaReport, { notCompared }: KeyReport) {
   const { node, dataCentre, state, versions } = replica;
   const labels = [node, dataCentre, formatRole(replica), state].map(toSingleLine);
-  const clockLines = wrapWords(replica.clock, CLOCK_WIDTH, "");
+  const clockLines = wrapText(replica.clock, CLOCK_WIDTH);
   const isEmpty = versions.length === 0 && !notCompared.includes(node);
   return Array.from({ length: Math.max(clockLines.length, versions.length) }, (_, i) => {
     const { clock = "", isTombstone = false, value } = versions[i] ?? {};
@@ -65,15 +66,4 @@ function quote(text: string, width: number): string {
   const kept = Array.from(text.slice(0, width));
   while (kept.length > 0 && escapeText(kept.join("")).length + suffix.length > width) kept.pop();
   return escapeText(kept.join("")) + suffix;
-}
-
-/** Returns at least one line. */
-function wrapWords(text: string, width: number, indent: string): string[] {
-  const [first, ...rest] = text.split(" ");
-  const lines = [first!];
-  for (const word of rest) {
-    if (lines.at(-1)!.length + word.length < width) lines[lines.length - 1] += ` ${word}`;
-    else lines.push(indent + word);
-  }
-  return lines;
 }

@@ -114,16 +114,10 @@ function formatAmplification(stats: EngineStats): string {
 }
 
 function formatCacheHits({ stats, previousStats }: LiveState): string {
-  const now = computeHitRate(stats, previousStats);
-  return now === undefined ? "" : `${formatDigits(100 * now)} % cache hits now`;
-}
-
-/** Hits / lookups since `before`; undefined without lookups, or when they are not counted. */
-function computeHitRate(stats: EngineStats, before: EngineStats | undefined): number | undefined {
-  if (stats.cacheHits === undefined || stats.cacheMisses === undefined) return undefined;
-  const hits = stats.cacheHits - (before?.cacheHits ?? 0);
-  const misses = stats.cacheMisses - (before?.cacheMisses ?? 0);
-  return hits + misses > 0 ? hits / (hits + misses) : undefined;
+  if (stats.cacheHits === undefined || stats.cacheMisses === undefined) return "";
+  const hits = stats.cacheHits - (previousStats?.cacheHits ?? 0);
+  const lookups = hits + stats.cacheMisses - (previousStats?.cacheMisses ?? 0);
+  return lookups > 0 ? `${formatDigits(100 * (hits / lookups))} % cache hits now` : "";
 }
 
 function formatFilters({ filterChecks, filterFalsePositives }: EngineStats): string {
@@ -138,17 +132,11 @@ function formatStalls({ stalls: count, stallNs }: EngineStats): string {
   return formatCount(count) + time;
 }
 
-function formatLevels({ levels: list }: EngineStats): string {
-  if (list === undefined) return "";
-  return list
-    .map(({ files, bytes }, level) => ({
-      text: `L${level}: ${files} files (${formatBytes(bytes)})`,
-      files,
-    }))
-    .filter(({ files }) => files > 0)
-    .slice(0, LEVELS_MAX)
-    .map(({ text }) => text)
-    .join(", ");
+function formatLevels({ levels = [] }: EngineStats): string {
+  const used = levels.flatMap(({ files, bytes }, level) => {
+    return files > 0 ? `L${level}: ${files} files (${formatBytes(bytes)})` : [];
+  });
+  return used.slice(0, LEVELS_MAX).join(", ");
 }
 
 function formatBackgroundWork(state: LiveState): string {
