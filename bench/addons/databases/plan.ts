@@ -2,6 +2,7 @@
 
 import type { RunSettings } from "../../plan/combinations.ts";
 import type { Incompatibility } from "../../plan/settings-validator.ts";
+import { nameServers } from "./servers/local-servers.ts";
 import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
 
 export function findDatabaseProblem(run: RunSettings): Incompatibility | undefined {
@@ -39,6 +40,5 @@ function checkServers({ store, faults, memoryBytes }: RunSettings): Incompatibil
 /** Returns the names of the servers that ringbench starts for the run. */
 export function listLocalServers({ store }: RunSettings): string[] {
   if (store?.start === undefined) return [];
-  const { nodes, replicas } = normaliseServerCounts(store.start, store);
-  return Array.from({ length: nodes * (1 + replicas) }, (_, i) => `${store.start}-${i + 1}`);
+  return nameServers(store.start, normaliseServerCounts(store.start, store));
 }

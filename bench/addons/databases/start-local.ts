@@ -1,22 +1,10 @@
 // The stores that ringbench can start on this machine, by name.
 
-import type { Durability } from "../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import type { LocalStore } from "../../spec/store-addresses.ts";
 import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./servers/local-servers.ts";
 import { findNamespaceProblem } from "./servers/network.ts";
-
-export interface LocalStoreOptions extends LocalOptions {
-  /** The number of servers that accept writes. */
-  readonly nodes: number;
-  /** The number of replicas per node. */
-  readonly replicas: number;
-  /** The durability of an acknowledged write on each server. */
-  readonly durability: Durability;
-  /** Whether the server software may be downloaded. Default: false. */
-  readonly downloads?: boolean;
-}
 
 interface LocalKind {
   readonly nodes: { readonly default: number; readonly max: number };
@@ -29,13 +17,13 @@ interface LocalKind {
   /** Rejects with the errors of `startServers`. */
   readonly start: (
     dir: string,
-    options: LocalStoreOptions,
+    options: LocalOptions,
     linkDeps: ServerLinkDeps,
   ) => Promise<LocalServers>;
 }
 
 /** `canCut` says whether network partitions can be injected between the servers. */
-type LocalCounts = Pick<LocalStoreOptions, "nodes" | "replicas" | "canCut">;
+type LocalCounts = Pick<LocalOptions, "nodes" | "replicas" | "canCut">;
 
 /** Each Redis Cluster server uses two of the 20 ports in a port block (port-block.ts). */
 const REDIS_CLUSTER_SERVERS_MAX = 10;
@@ -60,45 +48,30 @@ export const LOCAL_KINDS: Readonly<Record<LocalStore, LocalKind>> = {
     nodes: { default: 1, max: REDIS_CLUSTER_SERVERS_MAX },
     replicasMax: 5,
     findIncompatibility: findRedisIncompatibility,
-    async start(dir, { durability, ...options }, linkDeps) {
+    async start(dir, options, linkDeps) {
       const reason = findRedisIncompatibility(options);
       if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
-      // Redis has no sync per write: even `appendfsync always` syncs once for all writes of an
-      // event-loop iteration.
-      const level = durability === "sync" ? "group" : durability;
-      if (options.nodes > 1) {
-        const { startRedisCluster } = await import("./redis/local-cluster.ts");
-        return startRedisCluster(dir, { ...options, durability: level }, linkDeps);
-      }
-      const { startLocalRedis } = await import("./redis/local.ts");
-      return startLocalRedis(dir, { ...options, durability: level }, linkDeps);
+      return options.nodes > 1
+        ? (await import("./redis/local-cluster.ts")).startRedisCluster(dir, options, linkDeps)
+        : (await import("./redis/local.ts")).startLocalRedis(dir, options, linkDeps);
     },
   },
   etcd: {
     // The etcd maintainers advise against larger clusters.
     nodes: { default: 3, max: 7 },
     replicasMax: 0,
-    async start(dir, { nodes, ...options }, linkDeps) {
-      const { startLocalEtcd } = await import("./etcd/local.ts");
-      return startLocalEtcd(dir, { ...options, members: nodes }, linkDeps);
-    },
+    start: async (...args) => (await import("./etcd/local.ts")).startLocalEtcd(...args),
   },
   postgres: {
     nodes: { default: 1, max: 1 },
     replicasMax: 5,
-    async start(dir, options, linkDeps) {
-      const { startLocalPostgres } = await import("./postgres/local.ts");
-      return startLocalPostgres(dir, options, linkDeps);
-    },
+    start: async (...args) => (await import("./postgres/local.ts")).startLocalPostgres(...args),
   },
   cassandra: {
     nodes: { default: 3, max: 3 },
     replicasMax: 0,
     findIncompatibility: ({ canCut }) => (canCut === true ? findNamespaceProblem() : undefined),
-    async start(dir, options, linkDeps) {
-      const { startLocalCassandra } = await import("./cassandra/local.ts");
-      return startLocalCassandra(dir, options, linkDeps);
-    },
+    start: async (...args) => (await import("./cassandra/local.ts")).startLocalCassandra(...args),
   },
 };
 

@@ -7,7 +7,7 @@ import type { HostContext } from "../../run/context.ts";
 import { isLocalStoreName } from "../../spec/store-addresses.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import type { LocalServers } from "./servers/local-servers.ts";
-import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
+import { LOCAL_KINDS } from "./start-local.ts";
 
 type ServerContext = HostContext & Pick<Session, "fail">;
 
@@ -45,9 +45,8 @@ export class StartedServers {
     this.#dataDir ??= new DataDir(this.#dataParent);
     // Some servers run as another user, and need permission to traverse the directory.
     this.#dataDir.allowTraversal();
-    const { nodes } = LOCAL_KINDS[store];
-    const serverCounts = normaliseServerCounts(store, { nodes: nodes.default, replicas: 0 });
-    const options = { ...serverCounts, durability, memoryBytes: limit };
+    const nodes = LOCAL_KINDS[store].nodes.default;
+    const options = { nodes, replicas: 0, durability, memoryBytes: limit };
     const dir = this.#dataDir.emptyDir(name);
     const servers = await LOCAL_KINDS[store].start(dir, options, this.#context);
     this.#running.set(name, servers);

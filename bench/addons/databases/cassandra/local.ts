@@ -6,15 +6,14 @@ import os from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import type { types } from "cassandra-driver";
-import type { Durability } from "../../../../engines/engine.ts";
 import type { ServerLinkDeps } from "../../../faults/server-links.ts";
 import { readJobMemory } from "../../../system/process/job-memory.ts";
 import { StoreError } from "../../../system/store-error.ts";
 import { loadDriver } from "../driver.ts";
 import {
   type LocalOptions,
-  type LocalServers,
-  ServerGroup,
+  LocalServers,
+  type ServerParts,
   startServers,
 } from "../servers/local-servers.ts";
 import { findCassandraJars } from "./programs.ts";
@@ -50,26 +49,19 @@ const OPENS = {
   "jdk.management": ["com.sun.management.internal"],
 };
 
-interface LocalCassandraOptions extends LocalOptions {
-  readonly nodes: number;
-  readonly durability: Durability;
-  /** Whether Cassandra may be downloaded if it is not installed. */
-  readonly downloads?: boolean;
-}
-
 /** Starts the nodes `cassandra-1`, `cassandra-2`, ... Rejects with the errors of `startServers`. */
 export async function startLocalCassandra(
   dir: string,
-  { nodes, durability, downloads = false, ...options }: LocalCassandraOptions,
+  options: LocalOptions,
   linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
-  const archives = await findCassandraJars(downloads, linkDeps.warn);
-  const heapMiB = computeHeapMiB(nodes);
-  const names = Array.from({ length: nodes }, (_, i) => `cassandra-${i + 1}`);
-  const log = COMMIT_LOG_SETTINGS[durability === "memory" ? "memory" : "group"];
-  const groupOptions = { ...options, names, hasPeerPorts: true, advertisesOneAddress: true };
-  return startServers(dir, groupOptions, linkDeps, (deps) => {
-    return new LocalCassandra(deps, { archives, heapMiB, log });
+  const archives = await findCassandraJars(options.downloads ?? false, linkDeps.warn);
+  const heapMiB = computeHeapMiB(options.nodes);
+  return startServers(dir, options, linkDeps, {
+    kind: "cassandra",
+    hasPeerPorts: true,
+    advertisesOneAddress: true,
+    create: (parts) => new LocalCassandra(parts, { archives, heapMiB }),
   });
 }
 
@@ -91,21 +83,17 @@ function computeHeapMiB(nodes: number): number {
 interface CassandraConfig {
   readonly archives: readonly string[];
   readonly heapMiB: number;
-  /** The commit log settings for cassandra.yaml. */
-  readonly log: string;
 }
 
-class LocalCassandra extends ServerGroup {
+class LocalCassandra extends LocalServers {
   readonly #config: CassandraConfig;
   /** The client port, which is the same on all nodes. */
-  readonly #port: number;
-  readonly #peerPort: number;
+  readonly #port = this.getPort(this.names[0]!);
+  readonly #peerPort = this.parts.peerPorts.get(this.names[0]!)!;
 
-  constructor(deps: ConstructorParameters<typeof ServerGroup>[0], config: CassandraConfig) {
-    super(deps);
+  constructor(parts: ServerParts, config: CassandraConfig) {
+    super(parts);
     this.#config = config;
-    this.#port = deps.ports.get(this.names[0]!)!;
-    this.#peerPort = deps.peerPorts.get(this.names[0]!)!;
   }
 
   /** The address of any reachable node; clients discover the other nodes from it. */
@@ -194,7 +182,7 @@ native_transport_port: ${this.#port}
 seed_provider:
   - class_name: org.apache.cassandra.locator.SimpleSeedProvider
     parameters: [{ seeds: "${seeds}" }]
-${this.#config.log}
+${COMMIT_LOG_SETTINGS[this.parts.options.durability === "memory" ? "memory" : "group"]}
 `;
   }
 

@@ -10,15 +10,15 @@ import type { CliContext } from "../../../cli/context.ts";
 import { Interrupt } from "../../../cli/terminal/interrupt.ts";
 import { sleep } from "../../../measure/time/timer.ts";
 import { parseCount } from "../../../spec/numbers.ts";
-import type { LocalStore } from "../../../spec/store-addresses.ts";
-import { LOCAL_STORES } from "../../../spec/store-addresses.ts";
+import { LOCAL_STORES, type LocalStore } from "../../../spec/store-addresses.ts";
 import { NODE_ADDRESS } from "../../../stores/cluster/node-address.ts";
 import type { StoreError } from "../../../system/store-error.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import { MissingFeatureError, STORE_CASES } from "../conformance.ts";
 import { clearSpace } from "../served-store.ts";
+import type { LocalOptions } from "../servers/local-servers.ts";
 import { serveCommands } from "../servers/server-control.ts";
-import { LOCAL_KINDS, type LocalStoreOptions } from "../start-local.ts";
+import { LOCAL_KINDS } from "../start-local.ts";
 import { YCSB_SPACE } from "../store-address.ts";
 import { connectStore } from "../store-kinds.ts";
 import { createServerFaultCommands, ServerFaultController } from "./faults.ts";
@@ -44,19 +44,21 @@ interface UpFlags {
 }
 
 /** Parses the topology flags. Throws UsageError for a topology that the store does not support. */
-function parseTopology(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalStoreOptions {
+function parseTopology(name: LocalStore, flags: UpFlags): LocalOptions {
+  const { nodes, replicas } = flags;
   const { nodes: count, replicasMax, findIncompatibility } = LOCAL_KINDS[name];
   if (replicas !== undefined && replicasMax === 0) {
     throw new UsageError(
       `${name} does not support --replicas: each of its --nodes holds all records`,
     );
   }
-  const shape: LocalStoreOptions = {
+  const shape: LocalOptions = {
     nodes: parseCount("--nodes", nodes ?? `${count.default}`, { min: 1, max: count.max }),
     replicas: parseCount("--replicas", replicas ?? "0", { min: 0, max: replicasMax }),
-    durability: "os",
+    durability: parseChoice("durability", flags.durability, DURABILITIES),
+    downloads: flags.download === true,
     // Whether the data is kept after the servers stop.
-    keeps: keep === true,
+    keeps: flags.keep === true,
   };
   const reason = findIncompatibility?.(shape);
   if (reason !== undefined) throw new UsageError(reason);
@@ -94,8 +96,7 @@ function createUpCommand(context: CliContext): Command {
 }
 
 async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Promise<void> {
-  const durability = parseChoice("durability", flags.durability, DURABILITIES);
-  const shape = { ...parseTopology(name, flags), durability, downloads: flags.download === true };
+  const shape = parseTopology(name, flags);
   const warn = (): void => context.warn("stopping the servers");
   using interrupt = new Interrupt({ warn, clock: context.clock });
   const servers = await LOCAL_KINDS[name].start(flags.dir, shape, context);

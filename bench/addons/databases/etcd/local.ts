@@ -7,8 +7,8 @@ import type { ServerLinkDeps } from "../../../faults/server-links.ts";
 import { StoreError } from "../../../system/store-error.ts";
 import {
   type LocalOptions,
-  type LocalServers,
-  ServerGroup,
+  LocalServers,
+  type ServerParts,
   startServers,
 } from "../servers/local-servers.ts";
 
@@ -21,25 +21,16 @@ const POLL_INTERVAL_MS = 20;
  */
 const PEER_HOST = "0.0.0.0";
 
-interface LocalEtcdOptions extends LocalOptions {
-  readonly members: number;
-}
-
 /**
  * Starts the members `etcd-1` (the initial leader), `etcd-2`, ... Rejects with the errors of
  * `startServers`.
  */
-export async function startLocalEtcd(
-  dir: string,
-  { members, ...options }: LocalEtcdOptions,
-  linkDeps: ServerLinkDeps,
-): Promise<LocalServers> {
-  const names = Array.from({ length: members }, (_, i) => `etcd-${i + 1}`);
-  const groupOptions = { ...options, names, hasPeerPorts: true };
-  return startServers(dir, groupOptions, linkDeps, (deps) => new LocalEtcd(deps));
+export function startLocalEtcd(dir: string, options: LocalOptions, linkDeps: ServerLinkDeps) {
+  const create = (parts: ServerParts) => new LocalEtcd(parts);
+  return startServers(dir, options, linkDeps, { kind: "etcd", hasPeerPorts: true, create });
 }
 
-class LocalEtcd extends ServerGroup {
+class LocalEtcd extends LocalServers {
   readonly #proxies = new Map<string, Promise<PeerProxy>>();
   /** The member that was most recently promoted to leader. */
   #leader = this.names[0]!;
@@ -47,7 +38,7 @@ class LocalEtcd extends ServerGroup {
   /** Lists the leader first, so that it receives the writes. */
   get address(): string {
     const names = [this.#leader, ...this.names.filter((name) => name !== this.#leader)];
-    return `etcd://${names.map((name) => `${HOST}:${this.parts.ports.get(name)}`).join()}`;
+    return `etcd://${names.map((name) => `${HOST}:${this.getPort(name)}`).join()}`;
   }
 
   /** Resolves when the member serves requests, which requires a connected majority. */
@@ -118,14 +109,11 @@ class LocalEtcd extends ServerGroup {
   async #getProxyAddress(name: string): Promise<string> {
     const { links, peerPorts } = this.parts;
     if (links === undefined) return "";
-    let proxy = this.#proxies.get(name);
-    if (proxy === undefined) {
-      proxy = PeerProxy.open((port) => {
-        const peer = this.names.find((member) => peerPorts.get(member) === port);
-        return peer === undefined ? undefined : links.getLinkPort(name, peer);
-      });
-      this.#proxies.set(name, proxy);
-    }
+    const findLinkPort = (port: number) => {
+      const peer = this.names.find((member) => peerPorts.get(member) === port);
+      return peer === undefined ? undefined : links.getLinkPort(name, peer);
+    };
+    const proxy = this.#proxies.getOrInsertComputed(name, () => PeerProxy.open(findLinkPort));
     return (await proxy).address;
   }
 
@@ -144,7 +132,7 @@ class LocalEtcd extends ServerGroup {
   /** Calls the member's JSON API. Returns undefined if the member does not respond. */
   async #request(name: string, call: string, request: object): Promise<StatusResponse | undefined> {
     try {
-      const url = `http://${HOST}:${this.parts.ports.get(name)}/v3/${call}`;
+      const url = `http://${HOST}:${this.getPort(name)}/v3/${call}`;
       const response = await fetch(url, { method: "POST", body: JSON.stringify(request) });
       return (await response.json()) as StatusResponse;
     } catch {

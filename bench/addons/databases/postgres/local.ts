@@ -13,15 +13,14 @@ import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import type { Client } from "pg";
-import type { Durability } from "../../../../engines/engine.ts";
 import { HOST } from "../../../faults/free-ports.ts";
 import type { ServerLinkDeps } from "../../../faults/server-links.ts";
 import { StoreError } from "../../../system/store-error.ts";
 import { loadDriver } from "../driver.ts";
 import {
   type LocalOptions,
-  type LocalServers,
-  ServerGroup,
+  LocalServers,
+  type ServerParts,
   startServers,
 } from "../servers/local-servers.ts";
 import type { ServerUser } from "../servers/server-processes.ts";
@@ -48,46 +47,35 @@ const REPLICA_SCRIPT = buildStartScript(
   'pg_basebackup -D new -d "$PRIMARY" -S "$SLOT" -c fast --no-sync && touch new/standby.signal',
 );
 
-interface LocalPostgresOptions extends LocalOptions {
-  readonly replicas: number;
-  /** The durability of an acknowledged write on each server. With `os`, the WAL is not synced. */
-  readonly durability: Durability;
-}
-
 /**
  * Starts the primary, `postgres-1`, and its replicas. Rejects with the errors of `startServers`.
  */
 export async function startLocalPostgres(
   dir: string,
-  { replicas, durability, ...options }: LocalPostgresOptions,
+  options: LocalOptions,
   linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
-  const names = Array.from({ length: 1 + replicas }, (_, i) => `postgres-${i + 1}`);
   const binDir = findBinDir();
   const user = process.getuid?.() === 0 ? findUnprivilegedUser(dir, linkDeps) : undefined;
-  const syncs = durability === "group" || durability === "sync";
-  return startServers(dir, { ...options, names, hasPeerPorts: false }, linkDeps, (deps) => {
-    return new LocalPostgres(deps, { binDir, user, syncs });
-  });
+  const create = (parts: ServerParts) => new LocalPostgres(parts, { binDir, user });
+  return startServers(dir, options, linkDeps, { kind: "postgres", hasPeerPorts: false, create });
 }
 
 interface PostgresConfig {
   /** The directory that contains the PostgreSQL binaries. */
   readonly binDir: string;
   readonly user: ServerUser | undefined;
-  /** Whether the servers run with `fsync` on. */
-  readonly syncs: boolean;
 }
 
-class LocalPostgres extends ServerGroup {
+class LocalPostgres extends LocalServers {
   readonly #config: PostgresConfig;
   readonly #password: string;
   #primary: string;
   /** Settles when the other servers have been rebuilt from a newly promoted primary. */
   #rebuilding: Promise<unknown> = Promise.resolve();
 
-  constructor(deps: ConstructorParameters<typeof ServerGroup>[0], config: PostgresConfig) {
-    super(deps);
+  constructor(parts: ServerParts, config: PostgresConfig) {
+    super(parts);
     this.#config = config;
     const isPrimary = (name: string) =>
       this.#hasAnyFile(name, "data") && !this.#hasAnyFile(name, "data/standby.signal", OUTDATED);
@@ -113,7 +101,7 @@ class LocalPostgres extends ServerGroup {
 
   /** A server whose data is outdated stays down while the primary is unreachable. */
   async restart(name: string): Promise<void> {
-    const { processes, ports } = this.parts;
+    const { processes, ports, options } = this.parts;
     // SIGINT requests a fast shutdown, which does not wait for connected clients.
     await processes.stop(name, "SIGINT");
     const isPrimary = name === this.#primary;
@@ -123,13 +111,13 @@ class LocalPostgres extends ServerGroup {
       fs.rmSync(this.#getPath(name, OUTDATED), { force: true });
       await this.#createReplicationSlot(name);
     }
-    const { binDir, user, syncs } = this.#config;
+    const { binDir, user } = this.#config;
     const settings = {
       listen_addresses: HOST,
       port: ports.get(name),
       unix_socket_directories: "",
       cluster_name: name,
-      fsync: syncs ? "on" : "off",
+      fsync: options.durability === "group" || options.durability === "sync" ? "on" : "off",
       // A promoted replica keeps its readers' connections and must also accept the writers'.
       max_connections: 300,
       // By default, a replica waits five seconds before it reconnects to a lost primary.
@@ -138,17 +126,9 @@ class LocalPostgres extends ServerGroup {
       ...(isPrimary ? {} : await this.#getReplicationSettings(name)),
     };
     const args = Object.entries(settings).flatMap(([key, value]) => ["-c", `${key}=${value}`]);
+    const script = isPrimary ? PRIMARY_SCRIPT : REPLICA_SCRIPT;
     await processes.start(name, {
-      command: [
-        "sh",
-        "-c",
-        isPrimary ? PRIMARY_SCRIPT : REPLICA_SCRIPT,
-        "sh",
-        "postgres",
-        "-D",
-        "data",
-        ...args,
-      ],
+      command: ["sh", "-c", script, "sh", "postgres", "-D", "data", ...args],
       env: {
         PATH: `${binDir}${path.delimiter}${process.env.PATH}`,
         PGPASSWORD: this.#password,
@@ -239,7 +219,7 @@ class LocalPostgres extends ServerGroup {
   }
 
   #formatAddress(...names: readonly string[]): string {
-    const endpoints = names.map((name) => `${HOST}:${this.parts.ports.get(name)}`);
+    const endpoints = names.map((name) => `${HOST}:${this.getPort(name)}`);
     return `postgres://${SUPERUSER}:${this.#password}@${endpoints.join()}/postgres`;
   }
 
@@ -256,7 +236,7 @@ class LocalPostgres extends ServerGroup {
   /** Returns the settings that connect a replica to the primary. */
   async #getReplicationSettings(name: string) {
     const port = await this.parts.links?.getLinkPort(name, this.#primary);
-    const hostAndPort = `host=${HOST} port=${port ?? this.parts.ports.get(this.#primary)}`;
+    const hostAndPort = `host=${HOST} port=${port ?? this.getPort(this.#primary)}`;
     return {
       primary_conninfo: `${hostAndPort} user=${SUPERUSER} sslmode=disable`,
       primary_slot_name: toSlotName(name),

@@ -9,75 +9,40 @@
 
 import type { ServerLinkDeps } from "../../../faults/server-links.ts";
 import { StoreError } from "../../../system/store-error.ts";
-import {
-  type LocalOptions,
-  type LocalServers,
-  ServerGroup,
-  startServers,
-} from "../servers/local-servers.ts";
-import {
-  createRedisStartOptions,
-  parseRedisInfo,
-  REDIS_PERSISTENCE_ARGS,
-  sendRedisCommand,
-} from "./local.ts";
+import { type LocalOptions, LocalServers, startServers } from "../servers/local-servers.ts";
+import { createRedisStartOptions, REDIS_PERSISTENCE_ARGS, sendRedisCommand } from "./local.ts";
+import { parseRedisInfo } from "./log.ts";
 
 const POLL_INTERVAL_MS = 50;
 const SLOTS = 16_384;
 /** A primary that does not respond for this long is considered down. The Redis default is 15 s. */
 const NODE_TIMEOUT_MS = 2000;
 
-interface LocalClusterOptions extends LocalOptions {
-  /** The number of primaries: at least 3, because a majority must agree that a primary is down. */
-  readonly nodes: number;
-  /** The number of replicas per primary. */
-  readonly replicas: number;
-  /** The durability of an acknowledged write on each server. Default: `os`. */
-  readonly durability?: keyof typeof REDIS_PERSISTENCE_ARGS;
-}
-
-/** Rejects with the errors of `startServers`. */
-export function startRedisCluster(
-  dir: string,
-  { nodes, replicas, durability = "os", ...options }: LocalClusterOptions,
-  linkDeps: ServerLinkDeps,
-): Promise<LocalServers> {
-  const names = Array.from({ length: nodes * (1 + replicas) }, (_, i) => `redis-${i + 1}`);
-  const layout = `a cluster of ${nodes} primaries`;
-  const groupOptions = {
-    ...options,
-    names,
+/**
+ * `options.nodes` is the number of primaries: at least 3, because a majority must agree that a
+ * primary is down. Rejects with the errors of `startServers`.
+ */
+export function startRedisCluster(dir: string, options: LocalOptions, linkDeps: ServerLinkDeps) {
+  return startServers(dir, options, linkDeps, {
+    kind: "redis",
     hasPeerPorts: true,
     advertisesOneAddress: true,
-    layout,
-  };
-  return startServers(dir, groupOptions, linkDeps, (deps) => {
-    return new LocalRedisCluster(deps, nodes, REDIS_PERSISTENCE_ARGS[durability]);
+    layout: `a cluster of ${options.nodes} primaries`,
+    create: (parts) => new LocalRedisCluster(parts),
   });
 }
 
-class LocalRedisCluster extends ServerGroup {
-  readonly #primaries: number;
-  readonly #persistenceArgs: readonly string[];
-
-  constructor(
-    deps: ConstructorParameters<typeof ServerGroup>[0],
-    primaries: number,
-    persistenceArgs: readonly string[],
-  ) {
-    super(deps);
-    this.#primaries = primaries;
-    this.#persistenceArgs = persistenceArgs;
-  }
+class LocalRedisCluster extends LocalServers {
+  readonly #primaries = this.parts.options.nodes;
 
   /** The address of any reachable server; clients discover the other servers from it. */
   get address(): string {
     const name = this.names.find((server) => this.isReachable(server)) ?? this.names[0]!;
-    return `redis-cluster://${this.getHost(name)}:${this.#getPort(name)}`;
+    return `redis-cluster://${this.getHost(name)}:${this.getPort(name)}`;
   }
 
   async restart(name: string): Promise<void> {
-    const { processes, peerPorts, network } = this.parts;
+    const { processes, peerPorts, network, options } = this.parts;
     await processes.stop(name);
     const cluster = [
       ...["--cluster-enabled", "yes", "--cluster-port", `${peerPorts.get(name)}`],
@@ -88,16 +53,14 @@ class LocalRedisCluster extends ServerGroup {
     // Protected mode rejects non-loopback clients without a password, and with a separate network
     // all clients are non-loopback.
     const protectedModeArgs = network === undefined ? [] : ["--protected-mode", "no"];
-    const settings = [...this.#persistenceArgs, ...cluster, ...protectedModeArgs];
-    const { command, answers: isReady } = createRedisStartOptions(
-      this.#getPort(name),
-      settings,
-      this.getHost(name),
-    );
-    await processes.start(name, {
-      command: network?.wrapCommand(name, command) ?? command,
-      answers: isReady,
-    });
+    const settings = [
+      ...REDIS_PERSISTENCE_ARGS[options.durability],
+      ...cluster,
+      ...protectedModeArgs,
+    ];
+    const start = createRedisStartOptions(this.getPort(name), settings, this.getHost(name));
+    const command = network?.wrapCommand(name, start.command) ?? start.command;
+    await processes.start(name, { ...start, command });
   }
 
   async promote(name: string): Promise<void> {
@@ -117,12 +80,8 @@ class LocalRedisCluster extends ServerGroup {
     }
   }
 
-  #getPort(name: string): number {
-    return this.parts.ports.get(name)!;
-  }
-
   #send(name: string, command: string): Promise<string> {
-    return sendRedisCommand(this.#getPort(name), command, this.getHost(name));
+    return sendRedisCommand(this.getPort(name), command, this.getHost(name));
   }
 
   /**
@@ -139,7 +98,7 @@ class LocalRedisCluster extends ServerGroup {
           `CLUSTER ADDSLOTSRANGE ${getFirstSlot(i)} ${getFirstSlot(i + 1) - 1}`,
         );
       }
-      const ports = `${this.#getPort(name)} ${this.parts.peerPorts.get(name)}`;
+      const ports = `${this.getPort(name)} ${this.parts.peerPorts.get(name)}`;
       if (i > 0) await this.#send(this.names[0]!, `CLUSTER MEET ${this.getHost(name)} ${ports}`);
     }
   }
@@ -186,7 +145,7 @@ class LocalRedisCluster extends ServerGroup {
   #fetchStates(): Promise<ServerState[]> {
     return Promise.all(
       this.names.map(async (name) => {
-        const port = this.#getPort(name);
+        const port = this.getPort(name);
         const reply = await this.#send(name, "INFO\r\nCLUSTER INFO\r\nCLUSTER NODES");
         const known = reply.match(/ (myself,)?slave [\da-f]{40} .* connected$/gm) ?? [];
         return { port, info: parseRedisInfo(reply), replicasKnown: known.length };

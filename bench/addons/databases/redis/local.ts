@@ -12,67 +12,46 @@ import type { ServerLinkDeps } from "../../../faults/server-links.ts";
 import { StoreError } from "../../../system/store-error.ts";
 import {
   type LocalOptions,
-  type LocalServers,
-  ServerGroup,
+  LocalServers,
+  type ServerParts,
   startServers,
 } from "../servers/local-servers.ts";
+import { parseRedisInfo } from "./log.ts";
 
 const POLL_INTERVAL_MS = 20;
 
-export const REDIS_PERSISTENCE_ARGS: Readonly<
-  Record<Exclude<Durability, "sync">, readonly string[]>
-> = {
+const SYNCED_LOG_ARGS = ["--appendonly", "yes", "--appendfsync", "always"];
+export const REDIS_PERSISTENCE_ARGS: Readonly<Record<Durability, readonly string[]>> = {
   memory: ["--appendonly", "no"],
   // Not `everysec`, with which Redis may reply before it has passed the write to the operating
   // system.
   os: ["--appendonly", "yes", "--appendfsync", "no"],
-  group: ["--appendonly", "yes", "--appendfsync", "always"],
+  group: SYNCED_LOG_ARGS,
+  // Redis has no sync per write: even `appendfsync always` syncs once for all writes of an
+  // event-loop iteration.
+  sync: SYNCED_LOG_ARGS,
 };
 
-interface LocalRedisOptions extends LocalOptions {
-  readonly replicas: number;
-  /** The durability of an acknowledged write on each server. Default: `os`. */
-  readonly durability?: keyof typeof REDIS_PERSISTENCE_ARGS;
-}
-
 /** Starts `redis-1`, the primary, and its replicas. Rejects with the errors of `startServers`. */
-export function startLocalRedis(
-  dir: string,
-  { replicas, durability = "os", ...options }: LocalRedisOptions,
-  linkDeps: ServerLinkDeps,
-): Promise<LocalServers> {
-  const names = Array.from({ length: 1 + replicas }, (_, i) => `redis-${i + 1}`);
-  return startServers(dir, { ...options, names, hasPeerPorts: false }, linkDeps, (deps) => {
-    return new LocalRedis(deps, REDIS_PERSISTENCE_ARGS[durability]);
-  });
+export function startLocalRedis(dir: string, options: LocalOptions, linkDeps: ServerLinkDeps) {
+  const create = (parts: ServerParts) => new LocalRedis(parts);
+  return startServers(dir, options, linkDeps, { kind: "redis", hasPeerPorts: false, create });
 }
 
-class LocalRedis extends ServerGroup {
-  readonly #persistenceArgs: readonly string[];
-  #primary: string;
-
-  constructor(
-    deps: ConstructorParameters<typeof ServerGroup>[0],
-    persistenceArgs: readonly string[],
-  ) {
-    super(deps);
-    this.#persistenceArgs = persistenceArgs;
-    this.#primary = this.names[0]!;
-  }
+class LocalRedis extends LocalServers {
+  #primary = this.names[0]!;
 
   get address(): string {
-    return `redis://${HOST}:${this.#getPort(this.#primary)}`;
+    return `redis://${HOST}:${this.getPort(this.#primary)}`;
   }
 
   async restart(name: string): Promise<void> {
-    const { processes } = this.parts;
+    const { processes, options } = this.parts;
     await processes.stop(name);
     const role =
       name === this.#primary ? [] : ["--replicaof", await this.#getPrimaryEndpoint(name)];
-    await processes.start(
-      name,
-      createRedisStartOptions(this.#getPort(name), [...this.#persistenceArgs, ...role]),
-    );
+    const settings = [...REDIS_PERSISTENCE_ARGS[options.durability], ...role];
+    await processes.start(name, createRedisStartOptions(this.getPort(name), settings));
   }
 
   override async resume(name: string): Promise<void> {
@@ -90,7 +69,7 @@ class LocalRedis extends ServerGroup {
       throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: it is down or paused`);
     }
     this.#primary = name;
-    await sendRedisCommand(this.#getPort(name), "REPLICAOF NO ONE");
+    await sendRedisCommand(this.getPort(name), "REPLICAOF NO ONE");
     await Promise.all(this.names.map((other) => this.#attachToPrimary(other)));
   }
 
@@ -100,7 +79,7 @@ class LocalRedis extends ServerGroup {
     await this.recoverServer(this.#primary);
     await Promise.all(others.map((name) => this.recoverServer(name)));
     const targetOffset = Number(
-      (await fetchInfo(this.#getPort(this.#primary))).get("master_repl_offset"),
+      (await fetchInfo(this.getPort(this.#primary))).get("master_repl_offset"),
     );
     const areBothRunning = (name: string) => this.isRunning(name) && this.isRunning(this.#primary);
     for (const name of others) {
@@ -110,36 +89,29 @@ class LocalRedis extends ServerGroup {
     }
   }
 
-  #getPort(name: string): number {
-    return this.parts.ports.get(name)!;
-  }
-
   /**
    * Returns whether a replica is connected to the primary and has replicated up to the given
    * offset.
    */
   async #hasCaughtUp(name: string, targetOffset: number): Promise<boolean> {
-    const port = this.#getPort(name);
+    const port = this.getPort(name);
     const replicaInfo = await fetchInfo(port);
     if (replicaInfo.get("master_link_status") !== "up") return false;
     if (!(Number(replicaInfo.get("slave_repl_offset")) >= targetOffset)) return false;
-    const primaryValues = [...(await fetchInfo(this.#getPort(this.#primary))).values()];
+    const primaryValues = [...(await fetchInfo(this.getPort(this.#primary))).values()];
     return primaryValues.some((value) => value.includes(`port=${port},state=online`));
   }
 
   /** Returns the host and port at which a replica reaches the primary. */
   async #getPrimaryEndpoint(name: string): Promise<string> {
     const port = await this.parts.links?.getLinkPort(name, this.#primary);
-    return `${HOST} ${port ?? this.#getPort(this.#primary)}`;
+    return `${HOST} ${port ?? this.getPort(this.#primary)}`;
   }
 
   /** Makes a server replicate from the current primary, if the server is reachable. */
   async #attachToPrimary(name: string): Promise<void> {
     if (name === this.#primary || !this.isReachable(name)) return;
-    await sendRedisCommand(
-      this.#getPort(name),
-      `REPLICAOF ${await this.#getPrimaryEndpoint(name)}`,
-    );
+    await sendRedisCommand(this.getPort(name), `REPLICAOF ${await this.#getPrimaryEndpoint(name)}`);
   }
 }
 
@@ -161,12 +133,6 @@ export function createRedisStartOptions(port: number, settings: readonly string[
 /** Returns the server's INFO fields, or an empty map if it does not respond. */
 async function fetchInfo(port: number): Promise<ReadonlyMap<string, string>> {
   return parseRedisInfo(await sendRedisCommand(port, "INFO"));
-}
-
-/** Parses a reply to INFO into its fields. */
-export function parseRedisInfo(reply: string): ReadonlyMap<string, string> {
-  const fields = reply.matchAll(/^(\w+):(.*)\r$/gm);
-  return new Map([...fields].map(([, name, value]) => [name!, value!]));
 }
 
 /** Sends one or more commands and resolves to the raw reply, or to "" if there is no reply. */

@@ -25,6 +25,12 @@ const PRODUCTS: readonly (readonly [field: string, name: string])[] = [
 /** These products derive from the Redis source code and write the AOF in the same way. */
 const USES_REDIS_AOF = /^(Redis|Valkey|Redict|KeyDB) /;
 
+/** Parses a reply to INFO into its fields. */
+export function parseRedisInfo(reply: string): Fields {
+  const fields = reply.matchAll(/^(\w+):(.*)$/gm);
+  return new Map(fields.map(([, name, value]) => [name!, value!]));
+}
+
 /** Returns the product name and version, such as "Valkey 8.1.1". */
 export function identifyProduct(info: Fields): string {
   const [field, name] = PRODUCTS.find(([versionField]) => info.has(versionField)) ?? [

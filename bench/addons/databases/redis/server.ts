@@ -9,7 +9,7 @@ import { StoreError, type StoreErrorCode } from "../../../system/store-error.ts"
 import { wrapInBuffer } from "../driver.ts";
 import type { SpaceOwner, StoreUse } from "../served-store.ts";
 import type { ServerLog } from "../server-log.ts";
-import { deriveRedisDurability, identifyProduct } from "./log.ts";
+import { deriveRedisDurability, identifyProduct, parseRedisInfo } from "./log.ts";
 
 export type RedisDriver = typeof redisDriver;
 
@@ -160,11 +160,7 @@ export interface RedisServerInfo extends ServerLog {
 }
 
 export async function fetchRedisServerInfo(client: BytesClient): Promise<RedisServerInfo> {
-  const info = new Map(
-    String(await client.info())
-      .split("\r\n")
-      .map((line) => [line.slice(0, line.indexOf(":")), line.slice(line.indexOf(":") + 1)]),
-  );
+  const info = parseRedisInfo(String(await client.info()));
   const replicas = [...info]
     .filter(([name, details]) => /^slave\d+$/.test(name) && details.includes("state=online"))
     .map(([, details]) => /ip=([^,]+),port=(\d+)/.exec(details)!)

@@ -3,6 +3,7 @@
 // (redis/local.ts, etcd/local.ts, ...).
 
 import assert from "node:assert";
+import type { Durability } from "../../../../engines/engine.ts";
 import { HOST } from "../../../faults/free-ports.ts";
 import { type PortBlock, reservePortBlock, reserveSamePorts } from "../../../faults/port-block.ts";
 import { type ServerLinkDeps, ServerLinks } from "../../../faults/server-links.ts";
@@ -11,38 +12,15 @@ import { ServerNetwork } from "./network.ts";
 import { ServerFolder } from "./server-folder.ts";
 import { ServerProcesses } from "./server-processes.ts";
 
-/** The servers of one store, with names like `redis-1`. Faults target a server by its name. */
-export interface LocalServers {
-  /** The address to pass to `--store`. It changes after `promote`. */
-  readonly address: string;
-  readonly names: readonly string[];
-  isRunning(name: string): boolean;
-  /** Kills the server immediately, like `kill -9`. Resolves when it has exited. */
-  kill(name: string): Promise<void>;
-  /** Restarts a server. If it is still running, it is first shut down gracefully. */
-  restart(name: string): Promise<void>;
-  /** Suspends the server until `resume` is called. Its connections stay open. */
-  pause(name: string): Promise<void>;
-  resume(name: string): Promise<void>;
-  /**
-   * Partitions this server from the other servers until `heal` is called, without closing any
-   * connection. Clients can still reach it. Requires that the servers were started with `canCut`.
-   */
-  cut(name: string): Promise<void>;
-  heal(name: string): Promise<void>;
-  /**
-   * Makes this server the primary or leader. The other servers follow it once they are reachable.
-   */
-  promote(name: string): Promise<void>;
-  /** Undoes all faults except `promote`. Resolves when every server has caught up. */
-  recover(): Promise<void>;
-  /** See `ServerProcesses.watchExits`. */
-  watchExits(): AbortSignal;
-  /** Stops all servers, and removes their data unless `keeps` is set. */
-  close(): Promise<void>;
-}
-
 export interface LocalOptions {
+  /** The number of servers that accept writes. */
+  readonly nodes: number;
+  /** The number of replicas per node. */
+  readonly replicas: number;
+  /** The durability of an acknowledged write on each server. */
+  readonly durability: Durability;
+  /** Whether the server software may be downloaded. Default: false. */
+  readonly downloads?: boolean;
   /**
    * Whether the links between servers can be cut. All traffic between servers then passes through
    * this process or through a separate virtual network, which adds latency. Default: false.
@@ -54,7 +32,8 @@ export interface LocalOptions {
   readonly memoryBytes?: number | undefined;
 }
 
-interface ServerGroupDeps {
+export interface ServerParts {
+  readonly options: LocalOptions;
   readonly folder: ServerFolder;
   readonly processes: ServerProcesses;
   readonly block: PortBlock;
@@ -68,8 +47,8 @@ interface ServerGroupDeps {
   readonly network: ServerNetwork | undefined;
 }
 
-interface ServerGroupOptions extends LocalOptions {
-  readonly names: readonly string[];
+interface ServerSetup {
+  readonly kind: string;
   /**
    * Whether each server listens for its peers on a separate port. Such servers store these ports in
    * their data, so they need the same ports when the data is reused.
@@ -85,6 +64,12 @@ interface ServerGroupOptions extends LocalOptions {
    * names. Optional.
    */
   readonly layout?: string;
+  readonly create: (parts: ServerParts) => LocalServers;
+}
+
+/** Returns `redis-1`, `redis-2`, ... The servers that accept writes come first. */
+export function nameServers(kind: string, counts: Pick<LocalOptions, "nodes" | "replicas">) {
+  return Array.from({ length: counts.nodes * (1 + counts.replicas) }, (_, i) => `${kind}-${i + 1}`);
 }
 
 /**
@@ -92,20 +77,14 @@ interface ServerGroupOptions extends LocalOptions {
  *
  * Rejects with STORE_PROGRAM if a server fails to start, and with the errors of `ServerFolder`.
  */
-export async function startServers<T extends ServerGroup>(
+export async function startServers(
   dir: string,
-  {
-    names,
-    hasPeerPorts,
-    advertisesOneAddress,
-    layout,
-    memoryBytes,
-    ...options
-  }: ServerGroupOptions,
+  options: LocalOptions,
   linkDeps: ServerLinkDeps,
-  createGroup: (deps: ServerGroupDeps) => T,
-): Promise<T> {
-  const { canCut = false, keeps = false } = options;
+  { kind, hasPeerPorts, advertisesOneAddress, layout, create }: ServerSetup,
+): Promise<LocalServers> {
+  const { canCut = false, keeps = false, memoryBytes } = options;
+  const names = nameServers(kind, options);
   const folder = new ServerFolder(dir, names, keeps, layout);
   let block: PortBlock | undefined;
   let network: ServerNetwork | undefined;
@@ -125,7 +104,7 @@ export async function startServers<T extends ServerGroup>(
   const peerPorts = mapPortsByName(block.ports.slice(-names.length));
   const processes = new ServerProcesses(folder.path, linkDeps.timer, memoryBytes);
   const links = canCut && !advertisesOneAddress ? new ServerLinks(peerPorts, linkDeps) : undefined;
-  const servers = createGroup({ folder, processes, block, ports, peerPorts, links, network });
+  const servers = create({ options, folder, processes, block, ports, peerPorts, links, network });
   try {
     await servers.recover();
     return servers;
@@ -154,19 +133,26 @@ async function reservePersistentPorts(folder: ServerFolder, count: number): Prom
   );
 }
 
-export abstract class ServerGroup implements LocalServers {
+/** The servers of one store, with names like `redis-1`. Faults target a server by its name. */
+export abstract class LocalServers {
   readonly names: readonly string[];
-  /** The directory, processes, ports and links of the servers. */
-  protected readonly parts: ServerGroupDeps;
+  /** The options, directory, processes, ports and links of the servers. */
+  protected readonly parts: ServerParts;
 
-  constructor(deps: ServerGroupDeps) {
-    this.parts = deps;
-    this.names = [...deps.ports.keys()];
+  constructor(parts: ServerParts) {
+    this.parts = parts;
+    this.names = [...parts.ports.keys()];
   }
 
+  /** The address to pass to `--store`. It changes after `promote`. */
   abstract readonly address: string;
+  /** Restarts a server. If it is still running, it is first shut down gracefully. */
   abstract restart(name: string): Promise<void>;
+  /**
+   * Makes this server the primary or leader. The other servers follow it once they are reachable.
+   */
   abstract promote(name: string): Promise<void>;
+  /** Undoes all faults except `promote`. Resolves when every server has caught up. */
   abstract recover(): Promise<void>;
 
   isRunning(name: string): boolean {
@@ -185,15 +171,21 @@ export abstract class ServerGroup implements LocalServers {
     return this.parts.network?.getHost(name) ?? HOST;
   }
 
+  protected getPort(name: string): number {
+    return this.parts.ports.get(name)!;
+  }
+
   /** The mechanism that partitions servers, if there is one. */
   get #partitioner(): ServerLinks | ServerNetwork | undefined {
     return this.parts.links ?? this.parts.network;
   }
 
+  /** Kills the server immediately, like `kill -9`. Resolves when it has exited. */
   kill(name: string): Promise<void> {
     return this.parts.processes.kill(name);
   }
 
+  /** Suspends the server until `resume` is called. Its connections stay open. */
   async pause(name: string): Promise<void> {
     this.parts.processes.pause(name);
   }
@@ -202,6 +194,10 @@ export abstract class ServerGroup implements LocalServers {
     this.parts.processes.resume(name);
   }
 
+  /**
+   * Partitions this server from the other servers until `heal` is called, without closing any
+   * connection. Clients can still reach it. Requires that the servers were started with `canCut`.
+   */
   async cut(name: string): Promise<void> {
     assert(this.#partitioner !== undefined, "cutting links requires the `canCut` option");
     await this.#partitioner.cut(name);
@@ -211,6 +207,7 @@ export abstract class ServerGroup implements LocalServers {
     await this.#partitioner?.heal(name);
   }
 
+  /** See `ServerProcesses.watchExits`. */
   watchExits(): AbortSignal {
     return this.parts.processes.watchExits();
   }
@@ -222,6 +219,7 @@ export abstract class ServerGroup implements LocalServers {
     else await this.restart(name);
   }
 
+  /** Stops all servers, and removes their data unless `keeps` is set. */
   async close(): Promise<void> {
     const { processes, folder, block } = this.parts;
     await processes.close();

@@ -31,7 +31,7 @@ afterEach(async () => {
 const start = (
   options: Partial<Parameters<typeof startLocalCassandra>[1]> = {},
 ): Promise<LocalServers> => {
-  const shape = { nodes: 3, durability: "group", ...options } as const;
+  const shape = { nodes: 3, replicas: 0, durability: "group", ...options } as const;
   return startLocalCassandra(path.join(parent, "data"), shape, SYSTEM_TIME);
 };
 

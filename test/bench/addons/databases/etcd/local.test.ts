@@ -32,10 +32,11 @@ afterEach(async () => {
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
-async function start(options: LocalOptions): Promise<LocalServers> {
+async function start(options: Partial<LocalOptions>): Promise<LocalServers> {
   const systemTime = { clock: systemClock, timer: systemTimer };
   const dir = path.join(parent, "data");
-  const servers = await startLocalEtcd(dir, { members: 3, ...options }, systemTime);
+  const shape = { nodes: 3, replicas: 0, durability: "group", ...options } as const;
+  const servers = await startLocalEtcd(dir, shape, systemTime);
   cleanups.push(() => servers.close());
   return servers;
 }

@@ -36,9 +36,9 @@ afterEach(async () => {
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
-async function start(replicas: number, options: LocalOptions = {}): Promise<LocalServers> {
+async function start(replicas: number, options: Partial<LocalOptions> = {}): Promise<LocalServers> {
   const systemTime = { clock: systemClock, timer: systemTimer };
-  const shape = { replicas, durability: "group", ...options } as const;
+  const shape = { nodes: 1, replicas, durability: "group", ...options } as const;
   const servers = await startLocalPostgres(path.join(parent, "data"), shape, systemTime);
   cleanups.push(() => servers.close());
   return servers;

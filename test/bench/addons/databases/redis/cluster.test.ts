@@ -44,7 +44,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     beforeAll(async () => {
       const systemTime = { clock: systemClock, timer: systemTimer };
-      const shape = { nodes: 3, replicas: 1 };
+      const shape = { nodes: 3, replicas: 1, durability: "os" } as const;
       servers = await startRedisCluster(path.join(dir, "data"), shape, systemTime);
       port = Number(new URL(servers.address).port);
       const nodes = String(await sendCommand(port, "CLUSTER", "NODES"));

@@ -45,7 +45,11 @@ async function start(shape: {
   keeps?: boolean;
   canCut?: boolean;
 }): Promise<LocalServers> {
-  const servers = await startRedisCluster(dir, { nodes: 3, ...shape }, SYSTEM_TIME);
+  const servers = await startRedisCluster(
+    dir,
+    { nodes: 3, durability: "os", ...shape },
+    SYSTEM_TIME,
+  );
   cleanups.push(() => servers.close());
   return servers;
 }
@@ -152,7 +156,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       await second.close();
       // A standalone primary with two replicas would use the same server names, but must not open
       // the cluster's data.
-      await expect(startLocalRedis(dir, { replicas: 2 }, SYSTEM_TIME)).rejects.toMatchObject({
+      const standalone = { nodes: 1, replicas: 2, durability: "os" } as const;
+      await expect(startLocalRedis(dir, standalone, SYSTEM_TIME)).rejects.toMatchObject({
         code: "STORE_FOREIGN",
         message: expect.stringMatching(
           /redis-3, a cluster of 3 primaries\); start the same servers, or/,

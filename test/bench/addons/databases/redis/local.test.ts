@@ -7,7 +7,10 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { startLocalRedis } from "../../../../../bench/addons/databases/redis/local.ts";
 import { redisKind } from "../../../../../bench/addons/databases/redis/redis.ts";
 import type { ServedStore, StoreUse } from "../../../../../bench/addons/databases/served-store.ts";
-import type { LocalServers } from "../../../../../bench/addons/databases/servers/local-servers.ts";
+import type {
+  LocalOptions,
+  LocalServers,
+} from "../../../../../bench/addons/databases/servers/local-servers.ts";
 import { systemTimer } from "../../../../../bench/measure/time/timer.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
@@ -36,8 +39,9 @@ afterEach(async () => {
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
-async function start(options: Parameters<typeof startLocalRedis>[1]): Promise<LocalServers> {
-  const servers = await startLocalRedis(dir, options, SYSTEM_TIME);
+async function start(options: Partial<LocalOptions>): Promise<LocalServers> {
+  const shape = { nodes: 1, replicas: 0, durability: "os", ...options } as const;
+  const servers = await startLocalRedis(dir, shape, SYSTEM_TIME);
   cleanups.push(() => servers.close());
   return servers;
 }
@@ -132,7 +136,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       import { startLocalRedis } from "${SOURCES}bench/addons/databases/redis/local.ts";
       import { systemTimer as timer } from "${SOURCES}bench/measure/time/timer.ts";
       import { systemClock as clock } from "${SOURCES}engines/storage/machine.ts";
-      const servers = await startLocalRedis(process.argv[1], { replicas: 1 }, { clock, timer });
+      const shape = { nodes: 1, replicas: 1, durability: "os" };
+      const servers = await startLocalRedis(process.argv[1], shape, { clock, timer });
       const ports = [new URL(servers.address).port];
       await servers.promote("redis-2");
       ports.push(new URL(servers.address).port);

@@ -67,7 +67,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   "with a real Redis server (needs redis-server)",
   () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-servers-"));
-    const shape = { replicas: 0, durability: "os" } as const;
+    const shape = { nodes: 1, replicas: 0, durability: "os" } as const;
     let servers: LocalServers;
     beforeAll(async () => {
       const deps = { clock: systemClock, timer: systemTimer };
