@@ -12,13 +12,12 @@ import { createSpaceName } from "../../targets/temporary-space.ts";
 import { clearSpace } from "./served-store.ts";
 import { StartedServers } from "./started-servers.ts";
 import {
-  connectSingleClient,
   describeDurabilityMismatch,
   describeWriteLocation,
   formatClearAdvice,
   inspectStore,
 } from "./store-address.ts";
-import { parseStoreAddress } from "./store-kinds.ts";
+import { connectStore, parseStoreAddress } from "./store-kinds.ts";
 
 export function openServers(
   session: Session,
@@ -85,7 +84,7 @@ export async function clearServers(
     const { address = "", space = "", ...levels } = server.store;
     const displayAddress = redactPasswords(address);
     try {
-      const { store } = await connectSingleClient(address, levels, space);
+      const store = await connectStore(address, { space }, levels);
       await clearSpace(store, { space, endpoint: displayAddress }).finally(() => store.close());
     } catch (error) {
       const advice = formatClearAdvice(context, address, space);

@@ -2,9 +2,9 @@
 // whether built in or supplied by a user. A space is the namespace in which a run keeps its
 // records.
 
-import { deepStrictEqual } from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import type { StoreClient } from "../../measure/store-client.ts";
-import { systemTimer } from "../../measure/time/timer.ts";
+import { sleep, systemTimer } from "../../measure/time/timer.ts";
 import {
   type ClaimSpaceOptions,
   claimSpace,
@@ -55,19 +55,8 @@ function listDistinctBytes(value: Uint8Array = bytes()): number[] {
 
 /** Throws if the observed value differs from the expected value. */
 function expectSame(what: string, actual: unknown, expected: unknown): void {
-  try {
-    deepStrictEqual(actual, expected);
-  } catch {
-    throw new Error(`${what} must be ${JSON.stringify(expected)}, got ${JSON.stringify(actual)}`);
-  }
-}
-
-async function expectRejection(what: string, code: string, work: Promise<unknown>): Promise<void> {
-  const actual = await work.then(
-    () => "no error",
-    (error: { readonly code?: string }) => error.code,
-  );
-  expectSame(what, actual, code);
+  if (isDeepStrictEqual(actual, expected)) return;
+  throw new Error(`${what} must be ${JSON.stringify(expected)}, got ${JSON.stringify(actual)}`);
 }
 
 /**
@@ -193,9 +182,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         if (client!.expires !== true) throw new MissingFeatureError("without expiry");
         const read = async (key: string) => toArrays((await client!.get(text(key))).values);
         const waitForExpiry = async (key: string) => {
-          while ((await read(key)).length > 0) {
-            await new Promise<void>((done) => systemTimer.after(EXPIRY_POLL_INTERVAL_NS, done));
-          }
+          while ((await read(key)).length > 0) await sleep(systemTimer, EXPIRY_POLL_INTERVAL_NS);
         };
         await client!.put(text("lasting"), bytes(1));
         await client!.put(text("long"), bytes(1), undefined, 1000);
@@ -264,11 +251,11 @@ export const STORE_CASES: readonly StoreCase[] = [
         };
         // The owner "nobody" means that the space is unused.
         await expectOwner("of an empty space", "nobody");
-        await expectRejection(
-          "the error for reading an empty space",
-          "STORE_EMPTY",
-          claimSpace(store, { ...claimOptions, isNew: false }),
+        const code = await claimSpace(store, { ...claimOptions, isNew: false }).then(
+          () => "no error",
+          (error: { readonly code?: string }) => error.code,
         );
+        expectSame("the error for reading an empty space", code, "STORE_EMPTY");
         await claimSpace(store, claimOptions);
         await store.clients[0]!.put(text("a"), text("b"));
         await expectOwner("after claim()", "ringbench");

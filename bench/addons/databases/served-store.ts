@@ -14,6 +14,15 @@ import { StoreError } from "../../system/store-error.ts";
 /** The address parameter that lists the additional servers, as HOST:PORT,HOST:PORT. */
 export const MEMBERS_PARAMETER = "members";
 
+/** Returns the URL of each server of an address. Only the first has the credentials. */
+export function listMembers(address: URL): URL[] {
+  const others = address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [];
+  return [address, ...others.map((host) => new URL(`${address.protocol}//${host}`))];
+}
+
+/** The value of a space's marker key, or the comment of its table, if ringbench owns it (I2). */
+export const OWNER_MARK = "made by ringbench";
+
 /** The adapter for one kind of store. Each adapter is in its own file. */
 export interface ServedKind {
   /** The name shown in reports, such as "redis". */

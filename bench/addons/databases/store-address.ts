@@ -12,12 +12,12 @@ import {
 import type { HostContext } from "../../run/context.ts";
 import type { StoreAddressFlags } from "../../spec/external-stores.ts";
 import { SERVED_VALUE_BYTES_MAX } from "../../stores/external-store.ts";
-import { parseExactChoice, UsageError } from "../../system/usage.ts";
+import { UsageError } from "../../system/usage.ts";
 import type { KeptStore } from "../../targets/run-target.ts";
 import { createSpaceName } from "../../targets/temporary-space.ts";
 import { createServedModule } from "./measured-store.ts";
-import { claimSpace, type ServedKind } from "./served-store.ts";
-import { parseStoreAddress } from "./store-kinds.ts";
+import { claimSpace } from "./served-store.ts";
+import { parseStoreAddress, resolveLevels } from "./store-kinds.ts";
 
 /** The namespace that the `ycsb` command writes to. */
 export const YCSB_SPACE = "ycsb";
@@ -42,7 +42,7 @@ export async function connectYcsbStore(
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
-  const shared = { space: YCSB_SPACE, scans, ...resolveLevels(flags, kind) };
+  const shared = { space: YCSB_SPACE, scans, ...resolveLevels(kind, flags) };
   const connectOptions = { ...shared, clients: Number(properties.threadcount) };
   const store = await kind.connect(url, connectOptions);
   const location = redactPasswords(flags.store);
@@ -65,26 +65,13 @@ export function describeWriteLocation(location: string, space: string): string {
   return `${location}: ringbench writes only to its own namespace, ringbench:${space}`;
 }
 
-/**
- * Connects a single client, to inspect a store or remove records. Rejects as `connectYcsbStore`
- * does.
- */
-export async function connectSingleClient(
-  address: string,
-  flags: StoreAddressFlags,
-  space: string,
-) {
-  const { kind, url } = await parseStoreAddress(address);
-  const connectOptions = { ...resolveLevels(flags, kind), space, clients: 1, scans: false };
-  const store = await kind.connect(url, connectOptions);
-  return { store, module: createServedModule(kind.name, store, connectOptions) };
-}
-
 /** Connects only to learn what the store is. Rejects as `connectYcsbStore` does. */
 export async function inspectStore(address: string, flags: StoreAddressFlags = {}) {
-  const connected = await connectSingleClient(address, flags, createSpaceName());
-  await connected.store.close();
-  return connected;
+  const { kind, url } = await parseStoreAddress(address);
+  const use = { ...resolveLevels(kind, flags), space: createSpaceName(), clients: 1, scans: false };
+  const store = await kind.connect(url, use);
+  await store.close();
+  return { store, module: createServedModule(kind.name, store, use) };
 }
 
 /** Returns why a server cannot be compared at the requested durability; undefined if it can. */
@@ -94,21 +81,6 @@ export function describeDurabilityMismatch(
 ): string | undefined {
   if (configured === requested) return undefined;
   return `its server is configured for durability ${configured}; use --durability ${configured}`;
-}
-
-function resolveLevels({ reads, writes }: StoreAddressFlags, kind: ServedKind) {
-  return {
-    read: parseExactChoice(
-      `read consistency level for ${kind.name}`,
-      reads ?? kind.reads[0]!,
-      kind.reads,
-    ),
-    write: parseExactChoice(
-      `write consistency level for ${kind.name}`,
-      writes ?? kind.writes[0]!,
-      kind.writes,
-    ),
-  };
 }
 
 /**

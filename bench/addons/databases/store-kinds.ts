@@ -1,5 +1,7 @@
 // Selects the adapter for an external store from the scheme of its address.
 
+import { quoteInput, suggestNames } from "../../../workloads/nearest.ts";
+import type { StoreAddressFlags } from "../../spec/external-stores.ts";
 import { MODULE_ADDRESS_PATTERN, parseScheme } from "../../spec/store-addresses.ts";
 import { StoreError } from "../../system/store-error.ts";
 import { PASSWORD_VARIABLE, readAddress, redactAddress } from "./address.ts";
@@ -52,12 +54,24 @@ export async function parseStoreAddress(text: string): Promise<StoreAddress> {
   return { url, kind };
 }
 
-/** The defaults are one client without scans, and the first consistency levels of the store. */
+/** Returns the requested consistency levels, or else the first of the store. Throws STORE_LEVEL. */
+export function resolveLevels(kind: ServedKind, requested: StoreAddressFlags) {
+  const resolve = (operations: "reads" | "writes") => {
+    const known = kind[operations];
+    const level = requested[operations] ?? known[0]!;
+    if (known.includes(level)) return level;
+    const problem = `unknown consistency level ${quoteInput(level)} for ${operations} on this store`;
+    throw new StoreError("STORE_LEVEL", `${problem}; ${suggestNames(level, known)}`);
+  };
+  return { read: resolve("reads"), write: resolve("writes") };
+}
+
+/** The defaults are one client without scans, and the levels that `resolveLevels` returns. */
 export async function connectStore(
   address: string,
   use: Partial<StoreUse> & Pick<StoreUse, "space">,
+  levels: StoreAddressFlags = {},
 ): Promise<ServedStore> {
   const { kind, url } = await parseStoreAddress(address);
-  const defaults = { read: kind.reads[0]!, write: kind.writes[0]!, clients: 1, scans: false };
-  return kind.connect(url, { ...defaults, ...use });
+  return kind.connect(url, { ...resolveLevels(kind, levels), clients: 1, scans: false, ...use });
 }

@@ -3,10 +3,9 @@
 
 import { completeOptions } from "../../../engines/options.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
-import { quoteInput, suggestNames } from "../../../workloads/nearest.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import { makeWorkload } from "../../measure/shared-workload.ts";
-import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
+import type { StoreClient } from "../../measure/store-client.ts";
 import {
   checkWorkloadRequirements,
   getStoreFeatures,
@@ -17,7 +16,6 @@ import type { LocalStore } from "../../spec/store-addresses.ts";
 import { StalenessOracle } from "../../staleness/oracle.ts";
 import { checkRegisterHistory } from "../../staleness/registers.ts";
 import { loadTraceReaders } from "../../system/input/run-trace.ts";
-import { StoreError } from "../../system/store-error.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import { startLoadSources } from "../../targets/load-sources.ts";
 import {
@@ -33,7 +31,7 @@ import { claimSpace, type ServedStore, type StoreUse } from "./served-store.ts";
 import { ServerFaults } from "./server-faults.ts";
 import { LOCAL_KINDS, normaliseServerCounts } from "./start-local.ts";
 import { describeWriteLocation } from "./store-address.ts";
-import { connectStore, parseStoreAddress } from "./store-kinds.ts";
+import { connectStore, parseStoreAddress, resolveLevels } from "./store-kinds.ts";
 
 /**
  * Creates the target. Of the connected store, `promise` is its consistency guarantee, `keepsWrites`
@@ -141,14 +139,9 @@ export async function probeStores(runs: readonly PlannedRun[], sink: WarningSink
     const address = run.store?.address;
     if (address === undefined) continue;
     const connectOptions = { ...(await createConnectOptions(run, address)), clients: 1 };
+    const { read, write, scans } = connectOptions;
     const { workload } = run;
-    const key = JSON.stringify([
-      address,
-      connectOptions.read,
-      connectOptions.write,
-      connectOptions.scans,
-      getWorkloadRequirements(workload),
-    ]);
+    const key = JSON.stringify([address, read, write, scans, getWorkloadRequirements(workload)]);
     if (tried.has(key)) continue;
     tried.add(key);
     const store = await connectStore(address, connectOptions);
@@ -164,9 +157,7 @@ export async function probeStores(runs: readonly PlannedRun[], sink: WarningSink
 
 /** Removes a space over a new connection. Rejects with StoreError. */
 export async function clearStoreSpace(store: PlannedStore, space: string): Promise<void> {
-  const address = store.address!;
-  const use = { space, ...(await resolveLevels(store, address)) };
-  const connected = await connectStore(address, use);
+  const connected = await connectStore(store.address!, { space }, store);
   await connected.clear().finally(() => connected.close());
 }
 
@@ -199,34 +190,14 @@ function describeDurabilityMismatch(
 async function createConnectOptions(run: PlannedRun, address: string): Promise<StoreUse> {
   await loadTraceReaders([run.workload]);
   const { kinds } = makeWorkload(toSharedWorkload(run));
-  const levels = await resolveLevels(run.store!, address);
+  const levels = resolveLevels((await parseStoreAddress(address)).kind, run.store!);
   const scans = kinds.includes(OperationKind.scan);
   return { space: run.store!.space ?? createSpaceName(), ...levels, clients: run.clients, scans };
 }
 
 export async function checkStore(store: PlannedStore): Promise<void> {
-  await resolveLevels(store, store.address ?? `${store.start}://127.0.0.1`);
-}
-
-async function resolveLevels({ reads, writes }: PlannedStore, address: string) {
-  const { kind } = await parseStoreAddress(address);
-  return {
-    read: resolveLevel("reads", reads, kind.reads),
-    write: resolveLevel("writes", writes, kind.writes),
-  };
-}
-
-function resolveLevel(
-  operations: string,
-  given: string | undefined,
-  known: readonly string[],
-): string {
-  if (given === undefined) return known[0]!;
-  if (known.includes(given)) return given;
-  const text =
-    `unknown consistency level ${quoteInput(given)} for ${operations} on this store; ` +
-    `${suggestNames(given, known)}`;
-  throw new StoreError("STORE_LEVEL", text);
+  const { kind } = await parseStoreAddress(store.address ?? `${store.start}://127.0.0.1`);
+  resolveLevels(kind, store);
 }
 
 /**
@@ -241,7 +212,9 @@ class CurrentStore {
   constructor(store: ServedStore, open: () => Promise<ServedStore>) {
     this.#store = store;
     this.#open = open;
-    this.clients = store.clients.map((_, i) => new ForwardingClient(() => this.#store.clients[i]!));
+    this.clients = store.clients.map((_, i) =>
+      createForwardingClient(() => this.#store.clients[i]!),
+    );
   }
 
   async reconnect(): Promise<void> {
@@ -259,47 +232,18 @@ class CurrentStore {
   }
 }
 
-class ForwardingClient implements StoreClient {
-  /** Whether a write must carry the causal context of an earlier read. */
-  readonly wantsContext: boolean;
-  readonly expires: boolean;
-  readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
-  readonly #getClient: () => StoreClient;
-
-  constructor(getClient: () => StoreClient) {
-    this.#getClient = getClient;
-    const { wantsContext, expires = false, compareAndSet } = getClient();
-    this.wantsContext = wantsContext;
-    this.expires = expires;
-    if (compareAndSet === undefined) return;
-    this.compareAndSet = (...args) => this.#getClient().compareAndSet!(...args);
-  }
-
-  get(key: Uint8Array): Promise<Found> {
-    return this.#getClient().get(key);
-  }
-
-  getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#getClient().getFromAll(key);
-  }
-
-  put(...args: Parameters<StoreClient["put"]>): Promise<Found> {
-    return this.#getClient().put(...args);
-  }
-
-  delete(key: Uint8Array, context?: Uint8Array): Promise<Found> {
-    return this.#getClient().delete(key, context);
-  }
-
-  scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    return this.#getClient().scan(from, limit);
-  }
-
-  codeOf(error: unknown): string | undefined {
-    return this.#getClient().codeOf(error);
-  }
-
-  isFatal(code: string): boolean {
-    return this.#getClient().isFatal(code);
-  }
+function createForwardingClient(getClient: () => StoreClient): StoreClient {
+  const { wantsContext, expires = false, compareAndSet } = getClient();
+  return {
+    wantsContext,
+    expires,
+    get: (key) => getClient().get(key),
+    getFromAll: (key) => getClient().getFromAll(key),
+    put: (...args) => getClient().put(...args),
+    ...(compareAndSet && { compareAndSet: (...args) => getClient().compareAndSet!(...args) }),
+    delete: (key, context) => getClient().delete(key, context),
+    scan: (from, limit) => getClient().scan(from, limit),
+    codeOf: (error) => getClient().codeOf(error),
+    isFatal: (code) => getClient().isFatal(code),
+  };
 }

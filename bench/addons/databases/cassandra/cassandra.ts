@@ -13,10 +13,13 @@
 import type * as cassandraDriver from "cassandra-driver";
 import type { Client, ClientOptions, Host, QueryOptions } from "cassandra-driver";
 import type { Found, StoreClient } from "../../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../../system/store-error.ts";
+import { StoreError } from "../../../system/store-error.ts";
+import { DatabaseClient, DONE } from "../client.ts";
 import { loadDriver, wrapInBuffer } from "../driver.ts";
+import { parseLogin } from "../login.ts";
 import {
   MEMBERS_PARAMETER,
+  OWNER_MARK,
   type ServedKind,
   type ServedSpace,
   type ServedStore,
@@ -50,7 +53,6 @@ const SCHEMA_TIMEOUT_MS = 60_000;
  */
 const REQUESTS_MAX = 32_000;
 const REPLICAS_MAX = 3;
-const OWNER_COMMENT = "made by ringbench";
 
 type CassandraDriver = typeof cassandraDriver;
 
@@ -64,11 +66,12 @@ export const cassandraKind: ServedKind = {
   async connect(address, use) {
     const hostPort = `${address.hostname}:${address.port || DEFAULT_PORT}`;
     if (use.scans) throw createNoScansError(hostPort);
+    const { name, password } = parseLogin(address);
     const options = {
       contactPoints: [hostPort, ...(address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [])],
       // The driver discovers the addresses of the other nodes, but not their ports.
       protocolOptions: { port: Number(address.port || DEFAULT_PORT) },
-      ...parseCredentials(address),
+      ...(name !== "" && { credentials: { username: name, password } }),
     };
     const driver = await loadDriver("cassandra-driver", () => import("cassandra-driver"));
     let client: Client | undefined;
@@ -87,21 +90,6 @@ export const cassandraKind: ServedKind = {
 function createNoScansError(hostPort: string): StoreError {
   const why = "Cassandra orders keys by their hash, and cannot scan them in key order";
   return new StoreError("STORE_UNSUPPORTED", `${hostPort}: ${why}: use a workload without scans`);
-}
-
-function parseCredentials({ username, password }: URL): Pick<ClientOptions, "credentials"> {
-  if (username === "") return {};
-  try {
-    const name = decodeURIComponent(username);
-    const secret = decodeURIComponent(password);
-    return { credentials: { username: name, password: secret } };
-  } catch {
-    const advice = "encode % as %25";
-    throw new StoreError(
-      "STORE_ADDRESS",
-      `invalid % escape in the user name or password: ${advice}`,
-    );
-  }
 }
 
 function createClient({ Client, policies }: CassandraDriver, options: ClientOptions): Client {
@@ -195,7 +183,7 @@ function createSpace(
     async owner() {
       const query = "SELECT comment FROM system_schema.tables WHERE keyspace_name = ?";
       const tables = await execute(query, [name]);
-      const areOurs = tables.length > 0 && tables.every(({ comment }) => comment === OWNER_COMMENT);
+      const areOurs = tables.length > 0 && tables.every(({ comment }) => comment === OWNER_MARK);
       if (areOurs) return "ringbench";
       const keyspace = "SELECT * FROM system_schema.keyspaces WHERE keyspace_name = ?";
       // Even an empty keyspace counts as foreign, since ringbench did not choose its replication
@@ -209,7 +197,7 @@ function createSpace(
       await execute(`CREATE KEYSPACE "${name}" WITH replication = ${strategy}`);
       const columns = "(key blob PRIMARY KEY, value blob)";
       await execute(
-        `CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(OWNER_COMMENT)}`,
+        `CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(OWNER_MARK)}`,
       );
     },
     // Whether the space supports scans in key order.
@@ -291,16 +279,10 @@ async function readServerInfo({
   };
 }
 
-const WRITE_RESULT: Found = { values: [], attempts: 1 };
-
-class CassandraClient implements StoreClient {
-  /** Writes do not need the causal context of an earlier read. */
-  readonly wantsContext = false;
+class CassandraClient extends DatabaseClient implements StoreClient {
   /** Records can be written with an expiry time. */
   readonly expires = true;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
-  readonly codeOf = STORE_ERRORS.codeOf;
-  readonly isFatal = STORE_ERRORS.isFatal;
   readonly #client: Client;
   readonly #address: string;
   readonly #createStatements: (expireSeconds: number) => Statements;
@@ -310,6 +292,7 @@ class CassandraClient implements StoreClient {
   readonly #writeOptions: QueryOptions;
 
   constructor(client: Client, hostPort: string, { space, read, write }: StoreUse) {
+    super();
     this.#client = client;
     this.#address = hostPort;
     const table = `"${toKeyspaceName(space)}".records`;
@@ -351,14 +334,14 @@ class CassandraClient implements StoreClient {
     // key applies, unless another client intervenes between the two. In that case, retry.
     for (;;) {
       for (const statement of puts) {
-        if (await this.#write(statement, values)) return WRITE_RESULT;
+        if (await this.#write(statement, values)) return DONE;
       }
     }
   }
 
   async delete(key: Uint8Array): Promise<Found> {
     await this.#write(this.#statements.delete, [wrapInBuffer(key)]);
-    return WRITE_RESULT;
+    return DONE;
   }
 
   async scan(): Promise<never> {

@@ -34,9 +34,11 @@ import { loadSync } from "@grpc/proto-loader";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../../system/store-error.ts";
+import { DatabaseClient, getKeyAfter, toDone } from "../client.ts";
 import { type Login, parseLogin } from "../login.ts";
 import {
-  MEMBERS_PARAMETER,
+  listMembers,
+  OWNER_MARK,
   type ServedKind,
   type ServedSpace,
   type ServedStore,
@@ -71,9 +73,7 @@ export const etcdKind: ServedKind = {
   writes: ["quorum"],
   members: true,
   async connect(address, use) {
-    const others = address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [];
-    const all = [address, ...others.map((host) => new URL(`${address.protocol}//${host}`))];
-    const members = new Members(all, parseLogin(address));
+    const members = new Members(listMembers(address), parseLogin(address));
     try {
       return await openStore(members, use);
     } catch (error) {
@@ -156,16 +156,9 @@ class Connection {
         : new Client(this.endpoint, credentials.createInsecure(), CHANNEL_OPTIONS);
   }
 
-  /**
-   * Sends a request and resolves to the response as converted by `read`. Rejects with StoreError.
-   */
-  request<Req, Res, T>(
-    method: MethodDefinition<Req, Res>,
-    request: Req,
-    read: (response: Res) => T,
-    timeoutMs = RESPONSE_TIMEOUT_MS,
-  ): Promise<T> {
-    const send = () => this.#send(method, request, read, timeoutMs, this.#metadata);
+  /** Rejects with StoreError. */
+  request<Req, Res>(method: MethodDefinition<Req, Res>, request: Req, timeoutMs: number) {
+    const send = () => this.#send(method, request, timeoutMs, this.#metadata);
     // Log in only if there is a user name: every etcd user has one, and a password from
     // RINGBENCH_STORE_PASSWORD may be meant for another store.
     return this.#credentials.name === "" ? send() : this.#sendAuthenticated(send);
@@ -187,34 +180,24 @@ class Connection {
   }
 
   async #logIn(): Promise<void> {
-    const createMetadata = ({ token }: { readonly token: string }) => {
-      const metadata = new Metadata();
-      metadata.set("token", token);
-      return metadata;
-    };
     try {
       // Send no token: an expired token would make the login itself fail.
-      const emptyMetadata = new Metadata();
-      this.#metadata = await this.#send(
-        LOG_IN,
-        this.#credentials,
-        createMetadata,
-        CONNECT_TIMEOUT_MS,
-        emptyMetadata,
-      );
+      const metadata = new Metadata();
+      const { token } = await this.#send(LOG_IN, this.#credentials, CONNECT_TIMEOUT_MS, metadata);
+      this.#metadata = new Metadata();
+      this.#metadata.set("token", token);
     } catch (error) {
       this.#login = undefined;
       throw error;
     }
   }
 
-  #send<Req, Res, T>(
+  #send<Req, Res>(
     { path, requestSerialize, responseDeserialize }: MethodDefinition<Req, Res>,
     request: Req,
-    read: (response: Res) => T,
     timeoutMs: number,
     metadata: Metadata,
-  ): Promise<T> {
+  ): Promise<Res> {
     return new Promise((resolve, reject) => {
       this.#client.makeUnaryRequest(
         path,
@@ -224,7 +207,7 @@ class Connection {
         metadata,
         { deadline: wallClockMs() + timeoutMs },
         (error, response) => {
-          if (error === null) resolve(read(response!));
+          if (error === null) resolve(response!);
           else reject(toStoreError(error, this.endpoint));
         },
       );
@@ -252,17 +235,16 @@ class Members {
    * Sends a request to the member with the given index. If that member is unreachable, the request
    * had no effect and is sent to the next member. Rejects with StoreError.
    */
-  async request<Req, Res, T>(
-    member: number,
+  async request<Req, Res>(
     method: MethodDefinition<Req, Res>,
     request: Req,
-    read: (response: Res) => T,
-    timeoutMs?: number,
-  ): Promise<T> {
+    member = WRITE_MEMBER,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
+  ): Promise<Res> {
     for (let tries = 1; ; tries++) {
       const connection = this.#connections[(member + tries - 1) % this.count]!;
       try {
-        return await connection.request(method, request, read, timeoutMs);
+        return await connection.request(method, request, timeoutMs);
       } catch (error) {
         const isReachable = STORE_ERRORS.codeOf(error) !== "STORE_UNREACHABLE";
         if (isReachable || tries === this.count) throw error;
@@ -294,18 +276,9 @@ function createTlsClient(endpoint: string, hostname: string): Client {
   return new Client(endpoint, security, { ...CHANNEL_OPTIONS, ...name });
 }
 
-/** The value of the marker key. Any other value means that ringbench does not own the key space. */
-const MARKER_VALUE = "made by ringbench";
-
 async function openStore(members: Members, use: StoreUse): Promise<ServedStore> {
-  const getVersion = (response: { readonly version: string }) => response.version;
-  const version = await members.request(WRITE_MEMBER, STATUS, {}, getVersion, CONNECT_TIMEOUT_MS);
-  const copies = await members.request(
-    WRITE_MEMBER,
-    MEMBER_LIST,
-    {},
-    ({ members }) => members.length,
-  );
+  const { version } = await members.request(STATUS, {}, WRITE_MEMBER, CONNECT_TIMEOUT_MS);
+  const copies = (await members.request(MEMBER_LIST, {})).members.length;
   const names = createSpaceKeys(use.space);
   const isLinearizable = use.read === "linearizable";
   const readGuarantee = isLinearizable ? "never stale" : "may be stale";
@@ -329,43 +302,26 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
 function createSpace(members: Members, { marker, records, end }: SpaceKeys): ServedSpace {
   return {
     async owner() {
-      const hasKeys = ({ kvs }: RangeResponse) => kvs.length > 0;
-      const getValues = ({ kvs }: RangeResponse) => kvs.map(({ value }) => String(value));
-      const [mark] = await members.request(WRITE_MEMBER, RANGE, { key: marker }, getValues);
-      if (mark !== undefined) return mark === MARKER_VALUE ? "ringbench" : "somebody else";
+      const [mark] = (await members.request(RANGE, { key: marker })).kvs;
+      if (mark !== undefined) return `${mark.value}` === OWNER_MARK ? "ringbench" : "somebody else";
       const firstRecordRequest = { key: records, rangeEnd: end, limit: 1, keysOnly: true };
-      return (await members.request(WRITE_MEMBER, RANGE, firstRecordRequest, hasKeys))
-        ? "somebody else"
-        : "nobody";
+      const { kvs } = await members.request(RANGE, firstRecordRequest);
+      return kvs.length > 0 ? "somebody else" : "nobody";
     },
-    claim: () =>
-      members.request(
-        WRITE_MEMBER,
-        PUT,
-        { key: marker, value: Buffer.from(MARKER_VALUE) },
-        () => {},
-      ),
+    async claim() {
+      await members.request(PUT, { key: marker, value: Buffer.from(OWNER_MARK) });
+    },
     // Whether the space supports scans in key order.
     hasOrder: async () => true,
     async clear() {
       const page = { key: records, rangeEnd: end, limit: KEYS_PER_DELETE, keysOnly: true };
       for (let next: Buffer | undefined = records; next !== undefined;) {
-        const { kvs, more } = await members.request(
-          WRITE_MEMBER,
-          RANGE,
-          page,
-          (response) => response,
-        );
-        next = more ? nextKey(kvs.at(-1)!.key) : undefined;
-        await members.request(
-          WRITE_MEMBER,
-          DELETE,
-          { key: records, rangeEnd: next ?? end },
-          () => {},
-        );
+        const { kvs, more } = await members.request(RANGE, page);
+        next = more ? getKeyAfter(kvs.at(-1)!.key) : undefined;
+        await members.request(DELETE, { key: records, rangeEnd: next ?? end });
       }
       // Delete the marker last, so that an interrupted clear can be retried.
-      await members.request(WRITE_MEMBER, DELETE, { key: marker }, () => {});
+      await members.request(DELETE, { key: marker });
     },
     close: async () => members.close(),
   };
@@ -388,13 +344,6 @@ function createSpaceKeys(space: string): SpaceKeys {
   return { marker: Buffer.from(marker), records, end };
 }
 
-/** Returns the smallest key that is greater than `key`. */
-function nextKey(key: Uint8Array): Buffer {
-  return Buffer.concat([key, Buffer.alloc(1)]);
-}
-
-const DONE: Found = { values: [], attempts: 1 };
-
 /**
  * Implements record expiry: etcd deletes a record when its lease expires. Granting a lease costs a
  * write, so records written within the same second share one lease, which lasts one second longer
@@ -413,13 +362,7 @@ class Leases {
   acquire(expireSeconds: number): Promise<Lease> {
     const now = wallClockMs();
     if (this.#last === undefined || now >= this.#untilMs || expireSeconds !== this.#expireSeconds) {
-      const getLeaseId = ({ ID }: { readonly ID: Lease }) => ID;
-      const lease = this.#members.request(
-        WRITE_MEMBER,
-        GRANT,
-        { TTL: expireSeconds + 1 },
-        getLeaseId,
-      );
+      const lease = this.#members.request(GRANT, { TTL: expireSeconds + 1 }).then(({ ID }) => ID);
       this.#last = lease;
       // If the grant fails, only the writes that waited for it fail; the next write requests a new
       // lease.
@@ -433,11 +376,8 @@ class Leases {
   }
 }
 
-class EtcdClient implements StoreClient {
-  readonly wantsContext = false;
+class EtcdClient extends DatabaseClient implements StoreClient {
   readonly expires = true;
-  readonly codeOf = STORE_ERRORS.codeOf;
-  readonly isFatal = STORE_ERRORS.isFatal;
   readonly #members: Members;
   /** The index of the member that this client reads from. */
   readonly #member: number;
@@ -452,6 +392,7 @@ class EtcdClient implements StoreClient {
     { records, end }: SpaceKeys,
     serializable: boolean,
   ) {
+    super();
     this.#members = members;
     this.#member = member;
     this.#prefix = records;
@@ -462,12 +403,12 @@ class EtcdClient implements StoreClient {
 
   get(key: Uint8Array): Promise<Found> {
     const request = { key: this.#toStoreKey(key), serializable: this.#serializable };
-    return this.#members.request(this.#member, RANGE, request, toFound);
+    return this.#members.request(RANGE, request, this.#member).then(toFound);
   }
 
   /** Uses a linearizable read, which sees every acknowledged write. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#members.request(WRITE_MEMBER, RANGE, { key: this.#toStoreKey(key) }, toFound);
+    return this.#members.request(RANGE, { key: this.#toStoreKey(key) }).then(toFound);
   }
 
   put(
@@ -477,9 +418,9 @@ class EtcdClient implements StoreClient {
     expireSeconds = 0,
   ): Promise<Found> {
     const request = { key: this.#toStoreKey(key), value };
-    if (expireSeconds === 0) return this.#members.request(WRITE_MEMBER, PUT, request, toDone);
+    if (expireSeconds === 0) return this.#members.request(PUT, request).then(toDone);
     return this.#leases.acquire(expireSeconds).then((lease) => {
-      return this.#members.request(WRITE_MEMBER, PUT, { ...request, lease }, toDone);
+      return this.#members.request(PUT, { ...request, lease }).then(toDone);
     });
   }
 
@@ -497,17 +438,17 @@ class EtcdClient implements StoreClient {
         ? ({ target: "VERSION", version: 0 } as const)
         : ({ target: "VALUE", value: expected } as const);
     const request = { compare: [{ key: name, ...state }], success: [{ requestPut }] };
-    return this.#members.request(WRITE_MEMBER, TXN, request, ({ succeeded }) => succeeded);
+    return (await this.#members.request(TXN, request)).succeeded;
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    return this.#members.request(WRITE_MEMBER, DELETE, { key: this.#toStoreKey(key) }, toDone);
+    return this.#members.request(DELETE, { key: this.#toStoreKey(key) }).then(toDone);
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
     const range = { key: this.#toStoreKey(from), rangeEnd: this.#end, limit };
     const request = { ...range, serializable: this.#serializable };
-    return this.#members.request(this.#member, RANGE, request, this.#toFoundRange);
+    return this.#members.request(RANGE, request, this.#member).then(this.#toFoundRange);
   }
 
   #toStoreKey(key: Uint8Array): Buffer {
@@ -518,11 +459,9 @@ class EtcdClient implements StoreClient {
     const entries = kvs.map(({ key, value }) => {
       return { key: key.subarray(this.#prefix.length), values: [value] };
     });
-    return { entries, next: more ? nextKey(entries.at(-1)!.key) : undefined };
+    return { entries, next: more ? getKeyAfter(entries.at(-1)!.key) : undefined };
   };
 }
-
-const toDone = (): Found => DONE;
 
 function toFound({ kvs }: RangeResponse): Found {
   return { values: kvs.length === 0 ? [] : [kvs[0]!.value], attempts: 1 };

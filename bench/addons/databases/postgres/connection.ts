@@ -9,7 +9,7 @@ import type { Client } from "pg";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { StoreError, type StoreErrorCode } from "../../../system/store-error.ts";
 import { parseLogin } from "../login.ts";
-import { MEMBERS_PARAMETER } from "../served-store.ts";
+import { listMembers } from "../served-store.ts";
 
 const PORT = 5432;
 const CONNECT_TIMEOUT_MS = 5000;
@@ -65,9 +65,7 @@ export class Servers {
       // When clients share a connection, each can send without waiting for the others' responses.
       pipeline: true,
     };
-    const others = address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [];
-    const urls = [address, ...others.map((host) => new URL(`${address.protocol}//${host}`))];
-    this.#all = urls.map(({ hostname, port: given }) => {
+    this.#all = listMembers(address).map(({ hostname, port: given }) => {
       const port = Number(given || PORT);
       const host = hostname.replace(/^\[|\]$/g, "");
       const newClient = () => new driver.Client({ ...settings, host, port });

@@ -12,16 +12,21 @@
 
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../../system/store-error.ts";
+import { StoreError } from "../../../system/store-error.ts";
+import { DatabaseClient, getKeyAfter, toDone } from "../client.ts";
 import { loadDriver } from "../driver.ts";
-import type { ServedKind, ServedSpace, ServedStore } from "../served-store.ts";
+import {
+  OWNER_MARK,
+  type ServedKind,
+  type ServedSpace,
+  type ServedStore,
+} from "../served-store.ts";
 import { Connection, closeAll, type Row, Servers } from "./connection.ts";
 import { computePostgresLabels, type PostgresServerInfo } from "./labels.ts";
 
 /** Each connection is a backend process on the server, which runs one request at a time. */
 const CONNECTIONS_MAX = 64;
 const STANDBY_TIMEOUT_MS = 5000;
-const TABLE_COMMENT = "made by ringbench";
 
 export const postgresKind: ServedKind = {
   name: "postgres",
@@ -157,13 +162,13 @@ function createStore(
       return first.query({ text }, [table], ([row]) => {
         const [found, comment] = row!;
         if (found === null) return "nobody";
-        return comment === TABLE_COMMENT ? "ringbench" : "somebody else";
+        return comment === OWNER_MARK ? "ringbench" : "somebody else";
       });
     },
     /** The two statements run in one implicit transaction. */
     claim: () => {
       const create = `CREATE TABLE ${table} (key bytea PRIMARY KEY, value bytea NOT NULL)`;
-      const text = `${create}; COMMENT ON TABLE ${table} IS '${TABLE_COMMENT}'`;
+      const text = `${create}; COMMENT ON TABLE ${table} IS '${OWNER_MARK}'`;
       return first.query({ text }, [], () => {});
     },
     // The records can always be scanned in key order.
@@ -197,18 +202,13 @@ function createStatements(table: string) {
   } as const;
 }
 
-const DONE: Found = { values: [], attempts: 1 };
-
-class PostgresClient implements StoreClient {
-  /** Writes do not need the causal context of an earlier read. */
-  readonly wantsContext = false;
-  readonly codeOf = STORE_ERRORS.codeOf;
-  readonly isFatal = STORE_ERRORS.isFatal;
+class PostgresClient extends DatabaseClient implements StoreClient {
   readonly #writer: Connection;
   readonly #reader: Connection;
   readonly #statements: Statements;
 
   constructor({ writer, reader }: ConnectionPair, statements: Statements) {
+    super();
     this.#writer = writer;
     this.#reader = reader;
     this.#statements = statements;
@@ -249,12 +249,10 @@ class PostgresClient implements StoreClient {
         return { key: key as Buffer, values: [value as Buffer] };
       });
       if (entries.length < limit) return { entries, next: undefined };
-      return { entries, next: Buffer.concat([entries.at(-1)!.key, Buffer.alloc(1)]) };
+      return { entries, next: getKeyAfter(entries.at(-1)!.key) };
     });
   }
 }
-
-const toDone = (): Found => DONE;
 
 function toFound([row]: readonly Row[]): Found {
   return { values: row === undefined ? [] : [row[0] as Buffer], attempts: 1 };

@@ -8,31 +8,35 @@
 
 import type { RedisClientType, RedisClusterType } from "redis";
 import { readInstalledVersion } from "../../../../engines/native/package.ts";
+import { sum } from "../../../../engines/sum.ts";
 import type { Found, StoreClient } from "../../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../../system/store-error.ts";
+import { StoreError } from "../../../system/store-error.ts";
+import { DatabaseClient, toDone } from "../client.ts";
 import { loadDriver, wrapInBuffer } from "../driver.ts";
 import { parseLogin } from "../login.ts";
-import type { ServedKind, ServedSpace, ServedStore, StoreUse } from "../served-store.ts";
-import { findWeakestLog } from "../server-log.ts";
+import {
+  OWNER_MARK,
+  type ServedKind,
+  type ServedSpace,
+  type ServedStore,
+  type StoreUse,
+} from "../served-store.ts";
 import {
   type BytesClient,
   buildCompareAndSetArgs,
   Connections,
   checkAcknowledgements,
-  checkNoEviction,
-  checkReplicaCount,
+  checkPrimary,
   countRedisConnections,
   countRequiredReplicas,
   createSpaceNames,
-  DONE,
-  describeRedisLevels,
+  describeRedisStore,
   fetchRedisServerInfo,
   getMarkerOwner,
-  getRedisGuarantee,
+  joinDistinct,
   RECONNECT_MS,
   REDIS_CONNECTION_OPTIONS,
   REDIS_LEVELS,
-  REDIS_MARKER_VALUE,
   REPLICA_WAIT_TIMEOUT_MS,
   type RedisDriver,
   type RedisServerInfo,
@@ -201,8 +205,7 @@ async function openStore(
   const primaries: RedisServerInfo[] = [];
   for (const server of first.masters) {
     const info = await fetchRedisServerInfo(await clusters.connectTo(first, server));
-    checkReplicaCount(use, info, server.address);
-    checkNoEviction(info, server.address);
+    checkPrimary(use, info, server.address);
     primaries.push(info);
   }
   const names = createSpaceNames(use.space);
@@ -211,21 +214,12 @@ async function openStore(
     const cluster = i === 0 ? first : await clusters.open();
     clients.push(new RedisClusterClient({ clusters, cluster, use, names, endpoint }));
   }
-  const copies = primaries.map(({ replicas }) => 1 + replicas.length);
-  const { durability, log } = findWeakestLog(primaries);
+  const replicas = primaries.map((info) => info.replicas.length);
+  const layout = `${primaries.length} primaries; replicas per primary: ${joinDistinct(replicas)}`;
   return {
     clients,
-    version: joinDistinct(primaries.map(({ product }) => product)),
-    copies: Math.min(...copies),
-    servers: copies.reduce((sum, count) => sum + count),
-    durability,
-    promise: getRedisGuarantee(use),
-    notes: [
-      describeRedisLevels(use),
-      `${primaries.length} primaries; replicas per primary: ` +
-        `${joinDistinct(copies.map((n) => n - 1))}`,
-      `append-only file: ${log}`,
-    ],
+    ...describeRedisStore(use, primaries, layout),
+    servers: primaries.length + sum(replicas),
     // The driver discovers the new primary after a failover.
     findsPrimaries: true,
     ...createSpace(clusters, first, names, endpoint),
@@ -256,8 +250,7 @@ function createSpace(
         for await (const keys of scanAllKeys()) if (keys.length > 0) return "somebody else";
         return "nobody";
       }),
-    claim: () =>
-      withStoreErrors(async () => void (await cluster.set(names.marker, REDIS_MARKER_VALUE))),
+    claim: () => withStoreErrors(async () => void (await cluster.set(names.marker, OWNER_MARK))),
     // The records cannot be scanned in key order.
     hasOrder: async () => false,
     clear: () =>
@@ -271,11 +264,6 @@ function createSpace(
       }),
     close: async () => clusters.close(),
   };
-}
-
-/** Joins the distinct values with "or", sorted so that the order of the servers does not matter. */
-function joinDistinct(values: readonly (string | number)[]): string {
-  return [...new Set(values)].sort().join(" or ");
 }
 
 /**
@@ -293,19 +281,16 @@ interface ClientDeps {
   readonly endpoint: string;
 }
 
-class RedisClusterClient implements StoreClient {
-  /** Writes do not need the causal context of an earlier read. */
-  readonly wantsContext = false;
+class RedisClusterClient extends DatabaseClient implements StoreClient {
   /** Records can be written with an expiry time. */
   readonly expires = true;
-  readonly codeOf = STORE_ERRORS.codeOf;
-  readonly isFatal = STORE_ERRORS.isFatal;
   readonly #deps: ClientDeps;
   readonly #prefix: Buffer;
   readonly #requiredReplicas: number;
   #reads = 0;
 
   constructor(deps: ClientDeps) {
+    super();
     this.#deps = deps;
     this.#prefix = Buffer.from(deps.names.records);
     this.#requiredReplicas = countRequiredReplicas(deps.use);
@@ -338,10 +323,10 @@ class RedisClusterClient implements StoreClient {
     if (this.#requiredReplicas === 0) {
       return cluster
         .set(name, bytes, toExpiryOptions(expireSeconds))
-        .then(() => DONE, this.#throwStoreError);
+        .then(toDone, this.#throwStoreError);
     }
     const expiryArgs = expireSeconds === 0 ? [] : ["EX", `${expireSeconds}`];
-    return this.#writeAndWait(name, ["SET", name, bytes, ...expiryArgs]).then(() => DONE);
+    return this.#writeAndWait(name, ["SET", name, bytes, ...expiryArgs]).then(toDone);
   }
 
   async compareAndSet(
@@ -361,8 +346,8 @@ class RedisClusterClient implements StoreClient {
 
   delete(key: Uint8Array): Promise<Found> {
     const name = this.#toStoreKey(key);
-    if (this.#requiredReplicas > 0) return this.#writeAndWait(name, ["DEL", name]).then(() => DONE);
-    return this.#deps.cluster.del(name).then(() => DONE, this.#throwStoreError);
+    if (this.#requiredReplicas > 0) return this.#writeAndWait(name, ["DEL", name]).then(toDone);
+    return this.#deps.cluster.del(name).then(toDone, this.#throwStoreError);
   }
 
   scan(): Promise<never> {

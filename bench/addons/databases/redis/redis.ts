@@ -11,26 +11,29 @@
 // Durability depends on the server's configuration (log.ts).
 
 import type { Found, FoundRange, StoreClient } from "../../../measure/store-client.ts";
-import { STORE_ERRORS, StoreError } from "../../../system/store-error.ts";
+import { StoreError } from "../../../system/store-error.ts";
+import { DatabaseClient, getKeyAfter, toDone } from "../client.ts";
 import { loadDriver, wrapInBuffer } from "../driver.ts";
-import type { ServedKind, ServedSpace, ServedStore, StoreUse } from "../served-store.ts";
+import {
+  OWNER_MARK,
+  type ServedKind,
+  type ServedSpace,
+  type ServedStore,
+  type StoreUse,
+} from "../served-store.ts";
 import {
   type BytesClient,
   buildCompareAndSetArgs,
   Connections,
   checkAcknowledgements,
-  checkNoEviction,
-  checkReplicaCount,
+  checkPrimary,
   countRedisConnections,
   countRequiredReplicas,
   createSpaceNames,
-  DONE,
-  describeRedisLevels,
+  describeRedisStore,
   fetchRedisServerInfo,
   getMarkerOwner,
-  getRedisGuarantee,
   REDIS_LEVELS,
-  REDIS_MARKER_VALUE,
   REPLICA_WAIT_TIMEOUT_MS,
   type SpaceNames,
   scanRecordKeys,
@@ -70,8 +73,7 @@ async function openStore(connections: Connections, use: StoreUse): Promise<Serve
       `${endpoint} is a replica and does not accept writes; ${advice}`,
     );
   }
-  checkReplicaCount(use, info, endpoint);
-  checkNoEviction(info, endpoint);
+  checkPrimary(use, info, endpoint);
   const names = createSpaceNames(use.space);
   const clients: StoreClient[] = [];
   const requiredReplicas = countRequiredReplicas(use);
@@ -86,15 +88,7 @@ async function openStore(connections: Connections, use: StoreUse): Promise<Serve
       new RedisClient({ writer, reader, requiredReplicas, names, endpoint, scans: use.scans }),
     );
   }
-  return {
-    clients,
-    version: info.product,
-    copies: 1 + info.replicas.length,
-    durability: info.durability,
-    promise: getRedisGuarantee(use),
-    notes: [describeRedisLevels(use), `append-only file: ${info.log}`],
-    ...createSpace(connections, first, names),
-  };
+  return { clients, ...describeRedisStore(use, [info]), ...createSpace(connections, first, names) };
 }
 
 function createSpace(
@@ -119,7 +113,7 @@ function createSpace(
         }
         return "nobody";
       }),
-    claim: () => withStoreErrors(async () => void (await client.set(marker, REDIS_MARKER_VALUE))),
+    claim: () => withStoreErrors(async () => void (await client.set(marker, OWNER_MARK))),
     // The records can be scanned only if the sorted set of keys exists.
     hasOrder: () => withStoreErrors(async () => (await client.exists(index)) === 1),
     clear: () =>
@@ -144,17 +138,14 @@ interface ClientDeps {
   readonly scans: boolean;
 }
 
-class RedisClient implements StoreClient {
-  /** Writes do not need the causal context of an earlier read. */
-  readonly wantsContext = false;
+class RedisClient extends DatabaseClient implements StoreClient {
   /** Records can be written with an expiry time. */
   readonly expires = true;
-  readonly codeOf = STORE_ERRORS.codeOf;
-  readonly isFatal = STORE_ERRORS.isFatal;
   readonly #deps: ClientDeps;
   readonly #prefix: Buffer;
 
   constructor(deps: ClientDeps) {
+    super();
     this.#deps = deps;
     this.#prefix = Buffer.from(deps.names.records);
   }
@@ -226,8 +217,7 @@ class RedisClient implements StoreClient {
         const value = values[i] as unknown as Buffer | null;
         return { key, values: value === null ? [] : [value] };
       });
-      const last = keys.at(-1)!;
-      const next = keys.length < limit ? undefined : Buffer.concat([last, Buffer.alloc(1)]);
+      const next = keys.length < limit ? undefined : getKeyAfter(keys.at(-1)!);
       return { entries, next };
     } catch (error) {
       throw toRedisStoreError(error, this.#deps.endpoint);
@@ -262,5 +252,3 @@ class RedisClient implements StoreClient {
     throw toRedisStoreError(error, this.#deps.endpoint);
   };
 }
-
-const toDone = (): Found => DONE;

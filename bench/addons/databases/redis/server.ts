@@ -3,12 +3,13 @@
 
 import type * as redisDriver from "redis";
 import type { RedisClientType } from "redis";
-import type { StorePromise } from "../../../../reports/model/result.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { Found } from "../../../measure/store-client.ts";
 import { StoreError, type StoreErrorCode } from "../../../system/store-error.ts";
+import { DONE } from "../client.ts";
 import { wrapInBuffer } from "../driver.ts";
-import type { SpaceOwner, StoreUse } from "../served-store.ts";
-import type { ServerLog } from "../server-log.ts";
+import { OWNER_MARK, type ServedStore, type SpaceOwner, type StoreUse } from "../served-store.ts";
+import { findWeakestLog, type ServerLog } from "../server-log.ts";
 import { deriveRedisDurability, identifyProduct, parseRedisInfo } from "./log.ts";
 
 export type RedisDriver = typeof redisDriver;
@@ -111,9 +112,6 @@ export class Connections {
   }
 }
 
-/** The value of the marker key, which shows that ringbench owns a key space. */
-export const REDIS_MARKER_VALUE = "made by ringbench";
-
 /** The key names of one key space. */
 export interface SpaceNames {
   /** The prefix of every record key. */
@@ -124,7 +122,7 @@ export interface SpaceNames {
 }
 
 export function getMarkerOwner(markerValue: unknown): SpaceOwner {
-  return String(markerValue) === REDIS_MARKER_VALUE ? "ringbench" : "somebody else";
+  return String(markerValue) === OWNER_MARK ? "ringbench" : "somebody else";
 }
 
 export function createSpaceNames(space: string): SpaceNames {
@@ -186,8 +184,10 @@ async function fetchAofSettings(
   return new Map(Object.entries(settings).map(([name, value]) => [name, String(value)]));
 }
 
-/** Throws STORE_UNSUPPORTED if the server evicts keys, as a cache does. */
-export function checkNoEviction({ evictionPolicy }: RedisServerInfo, endpoint: string): void {
+/** Throws STORE_LEVEL, or STORE_UNSUPPORTED if the server evicts keys, as a cache does. */
+export function checkPrimary(use: StoreUse, info: RedisServerInfo, endpoint: string): void {
+  checkReplicaCount(use, info, endpoint);
+  const { evictionPolicy } = info;
   if (evictionPolicy === undefined) return;
   const problem =
     `${endpoint} evicts keys when it is full (${evictionPolicy}), ` +
@@ -196,17 +196,12 @@ export function checkNoEviction({ evictionPolicy }: RedisServerInfo, endpoint: s
 }
 
 /** Throws STORE_LEVEL if a primary has too few replicas for the requested consistency levels. */
-export function checkReplicaCount(
-  use: StoreUse,
-  { replicas }: RedisServerInfo,
-  endpoint: string,
-): void {
+function checkReplicaCount(use: StoreUse, { replicas }: RedisServerInfo, endpoint: string): void {
   const requiredReplicas = countRequiredReplicas(use);
   const needed = Math.max(requiredReplicas, use.read === "replica" ? 1 : 0);
   // `isHurt` means that the store may be degraded by a fault, so missing replicas are tolerated.
   if (replicas.length >= needed || use.isHurt === true) return;
-  const count = replicas.length === 1 ? "1 replica" : `${replicas.length} replicas`;
-  const actual = `${endpoint} has ${count}`;
+  const actual = `${endpoint} has ${formatCountWithNoun(replicas.length, "replica")}`;
   const requested = requiredReplicas > 0 ? use.write : "replica reads";
   throw new StoreError(
     "STORE_LEVEL",
@@ -214,15 +209,29 @@ export function checkReplicaCount(
   );
 }
 
-export function getRedisGuarantee({ read }: StoreUse): StorePromise {
-  return read === "primary" ? "fresh until failover" : "eventual";
-}
-
-export function describeRedisLevels({ read, write }: StoreUse): string {
+/** Describes a store with these primaries. `notes` say how they are arranged. */
+export function describeRedisStore(
+  { read, write }: StoreUse,
+  primaries: readonly RedisServerInfo[],
+  ...notes: string[]
+): Pick<ServedStore, "version" | "copies" | "durability" | "promise" | "notes"> {
+  const { durability, log } = findWeakestLog(primaries);
   const readGuarantee =
     read === "primary" ? "never stale unless a failover occurs" : "may be stale";
   const limit = write === "async" ? "" : ", which may still be lost in a failover";
-  return `reads from the ${read}: ${readGuarantee}; writes ${write}${limit}`;
+  const levels = `reads from the ${read}: ${readGuarantee}; writes ${write}${limit}`;
+  return {
+    version: joinDistinct(primaries.map(({ product }) => product)),
+    copies: 1 + Math.min(...primaries.map(({ replicas }) => replicas.length)),
+    durability,
+    promise: read === "primary" ? "fresh until failover" : "eventual",
+    notes: [levels, ...notes, `append-only file: ${log}`],
+  };
+}
+
+/** Joins the distinct values with "or", sorted so that the order of the servers does not matter. */
+export function joinDistinct(values: readonly (string | number)[]): string {
+  return [...new Set(values)].sort().join(" or ");
 }
 
 /** Returns the SET options for a record's expiry time. */
@@ -251,8 +260,6 @@ export function buildCompareAndSetArgs(
   const before = expected === undefined ? [] : [wrapInBuffer(expected)];
   return ["EVAL", COMPARE_AND_SET, "1", name, wrapInBuffer(value), `${expireSeconds}`, ...before];
 }
-
-export const DONE: Found = { values: [], attempts: 1 };
 
 export function toFound(value: unknown): Found {
   return { values: value === null ? [] : [value as Buffer], attempts: 1 };
