@@ -21,9 +21,14 @@ import { readTrace } from "../bench/system/input/trace-file.ts";
 import type { Engine } from "../engines/engine.ts";
 import { openEngine } from "../engines/registry.ts";
 import { createWorkloadByName } from "../workloads/catalogue.ts";
-import { isWrite, OperationTrace, UNKNOWN } from "../workloads/traces/operation-trace.ts";
+import { OperationTrace, UNKNOWN } from "../workloads/traces/operation-trace.ts";
 import { forEachReuseDistance } from "../workloads/traces/reuse-distances.ts";
-import { type Operation, OperationKind, type WorkloadClient } from "../workloads/workload.ts";
+import {
+  isWrite,
+  type Operation,
+  OperationKind,
+  type WorkloadClient,
+} from "../workloads/workload.ts";
 
 /** The assessment uses other seeds. */
 const SEEDS = [101, 102, 103];

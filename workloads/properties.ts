@@ -118,9 +118,7 @@ export class PropertyReader<Name extends string> {
   constructor(given: Properties, table: PropertyTable<Name>) {
     this.given = given;
     this.table = table;
-    const errors = [...given].flatMap(([name, value]) =>
-      collectErrors(() => check(name, value, table)),
-    );
+    const errors = [...given].flatMap(([name, value]) => findError(name, value, table) ?? []);
     if (errors.length > 0) throw WorkloadError.of(errors);
   }
 
@@ -173,16 +171,6 @@ export function createPropertyValueError(
   return new WorkloadError("WORKLOAD_PROPERTY_VALUE", message, name);
 }
 
-function collectErrors(call: () => void): readonly WorkloadError[] {
-  try {
-    call();
-    return [];
-  } catch (error) {
-    if (error instanceof WorkloadError) return error.all;
-    throw error;
-  }
-}
-
 /** Returns advice for integers written as 10.000, 10,000, 10k or 1e4, which YCSB also rejects. */
 function formatIntegerAdvice(value: string): string {
   if (/^[1-9]\d{0,2}(?:[.,' ]\d{3})+$/.test(value)) {
@@ -204,42 +192,41 @@ function formatDecimalAdvice(value: string): string {
   return isDecimal ? `; write ${value.replace(",", ".")}, with a decimal point` : "";
 }
 
-function check(name: string, given: string, table: PropertyTable<string>): void {
+function findError(name: string, given: string, table: PropertyTable<string>) {
   if (!Object.hasOwn(table, name)) {
     const message = describeUnknownName("property", name, Object.keys(table));
-    throw new WorkloadError("WORKLOAD_PROPERTY_UNKNOWN", message, name);
+    return new WorkloadError("WORKLOAD_PROPERTY_UNKNOWN", message, name);
   }
   const spec = table[name]!;
   const value = given.trim();
   if (spec.refused !== undefined) {
-    if (value === spec.default || spec.takenAsDefault?.includes(value)) return;
+    if (value === spec.default || spec.takenAsDefault?.includes(value)) return undefined;
     const message = `property ${name}=${quoteInput(value)} is not supported: ${spec.refused}`;
-    throw new WorkloadError("WORKLOAD_PROPERTY_REFUSED", message, name);
+    return new WorkloadError("WORKLOAD_PROPERTY_REFUSED", message, name);
   }
+  const problem = findProblem(value, spec);
+  return problem === undefined ? undefined : createPropertyValueError(name, value, problem);
+}
+
+function findProblem(value: string, spec: PropertyKind): string | undefined {
   switch (spec.kind) {
     case "text":
-      return;
+      return undefined;
     case "boolean":
-      if (/^(true|false)$/i.test(value)) return;
-      throw createPropertyValueError(name, value, "must be true or false");
+      return /^(true|false)$/i.test(value) ? undefined : "must be true or false";
     case "choice":
-      if (spec.choices.includes(value)) return;
-      throw createPropertyValueError(
-        name,
-        value,
-        `is not a valid value; ${suggestNames(value, spec.choices)}`,
-      );
+      if (spec.choices.includes(value)) return undefined;
+      return `is not a valid value; ${suggestNames(value, spec.choices)}`;
     case "integer":
       if (/^[+-]?\d+$/.test(value)) break;
-      throw createPropertyValueError(name, value, `is not an integer${formatIntegerAdvice(value)}`);
+      return `is not an integer${formatIntegerAdvice(value)}`;
     case "number":
-      if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(value)) {
-        throw createPropertyValueError(name, value, `is not a number${formatDecimalAdvice(value)}`);
-      }
+      if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(value)) break;
+      return `is not a number${formatDecimalAdvice(value)}`;
   }
   const parsed = Number(value);
-  if (parsed >= spec.min && parsed <= spec.max) return;
+  if (parsed >= spec.min && parsed <= spec.max) return undefined;
   const from = spec.min === Number.MIN_VALUE ? "greater than 0" : `at least ${spec.min}`;
   const to = spec.max >= Number.MAX_SAFE_INTEGER ? "" : ` and at most ${spec.max}`;
-  throw createPropertyValueError(name, value, `must be ${from}${to}`);
+  return `must be ${from}${to}`;
 }

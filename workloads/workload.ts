@@ -20,6 +20,17 @@ export const OperationKind = {
 } as const;
 export type OperationKind = (typeof OperationKind)[keyof typeof OperationKind];
 
+export function isWrite(kind: OperationKind): boolean {
+  return (
+    kind === OperationKind.update ||
+    kind === OperationKind.insert ||
+    kind === OperationKind.readModifyWrite
+  );
+}
+
+/** The `value` of an operation that does not write. */
+export const EMPTY_VALUE = new Uint8Array(0);
+
 /** YCSB's names of the kinds, indexed by kind. */
 export const OPERATION_NAMES = [
   "READ",
@@ -168,4 +179,24 @@ export interface Workload {
   mergeField(record: Uint8Array, field: number, value: Uint8Array): Uint8Array;
   /** Verifies values that were read; undefined unless YCSB's dataintegrity is on. */
   readonly check: ValueCheck | undefined;
+}
+
+/** Returns how many of `total` records client `index` of `count` gets, if they are dealt in turn. */
+export function countDealt(total: number, index: number, count: number): number {
+  return Math.max(0, Math.ceil((total - index) / count));
+}
+
+/**
+ * The base of workloads whose records have a single field, whose operations do not depend on
+ * acknowledgements, and which do not verify the values that they read.
+ */
+export abstract class PlainWorkload {
+  readonly fieldCount = 1;
+  readonly check = undefined;
+
+  acknowledge(): void {}
+
+  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
+    return value;
+  }
 }

@@ -8,7 +8,15 @@ import { checkInteger } from "../errors.ts";
 import { KeyBuffer } from "../keys.ts";
 import type { PatternWorkloadOptions } from "../patterns/pattern-workload.ts";
 import { Random } from "../random.ts";
-import { OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
+import {
+  countDealt,
+  EMPTY_VALUE,
+  isWrite,
+  OperationKind,
+  PlainWorkload,
+  type Workload,
+  type WorkloadClient,
+} from "../workload.ts";
 import { type AgeingPhase, countPhaseOperations, findAgeingPhase } from "./phases.ts";
 
 export interface AgeingOptions extends PatternWorkloadOptions {
@@ -21,7 +29,6 @@ export interface AgeingOptions extends PatternWorkloadOptions {
 const KEY_BYTES = 16;
 /** With fewer, the deletes would leave no record. */
 const RECORDS_MIN = 10;
-const NO_VALUE = new Uint8Array(0);
 
 const KINDS: Readonly<Record<AgeingPhase["action"], OperationKind>> = {
   append: OperationKind.insert,
@@ -31,7 +38,7 @@ const KINDS: Readonly<Record<AgeingPhase["action"], OperationKind>> = {
   seek: OperationKind.scan,
 };
 
-export class AgeingWorkload implements Workload {
+export class AgeingWorkload extends PlainWorkload implements Workload {
   readonly name: string;
   readonly recordCount: number;
   readonly operationCount: number;
@@ -40,8 +47,6 @@ export class AgeingWorkload implements Workload {
   readonly kinds: readonly OperationKind[];
   readonly dataSet: string;
   readonly recordBytesMax: number;
-  readonly fieldCount = 1;
-  readonly check = undefined;
   readonly #phase: AgeingPhase;
   /** The numbers of the records that are live when the phase begins; `end` is exclusive. */
   readonly #live: { first: number; end: number };
@@ -49,6 +54,7 @@ export class AgeingWorkload implements Workload {
 
   /** Throws WORKLOAD_VALUE for a number out of range, and for a setting that has no effect. */
   constructor(phase: AgeingPhase, options: AgeingOptions) {
+    super();
     const { records, seed, valueBytes, compressionRatio = DEFAULT_COMPRESSION_RATIO } = options;
     checkInteger("records", records, RECORDS_MIN, 2 ** 31);
     checkInteger("value size", valueBytes, 0, 2 ** 30);
@@ -72,7 +78,7 @@ export class AgeingWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.#live.end - this.#live.first - index) / count));
+    return countDealt(this.#live.end - this.#live.first, index, count);
   }
 
   loadClient(index: number, count: number): WorkloadClient {
@@ -105,8 +111,7 @@ export class AgeingWorkload implements Workload {
 
   #createClient(kind: OperationKind, random: Random, pick: (position: number) => number) {
     const key = new KeyBuffer(KEY_BYTES);
-    const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
-    const values = isWrite ? getCachedValues(this.#valueSettings, "run") : undefined;
+    const values = isWrite(kind) ? getCachedValues(this.#valueSettings, "run") : undefined;
     values?.prepare(values.count);
     let position = 0;
     const client: WorkloadClient = {
@@ -115,20 +120,12 @@ export class AgeingWorkload implements Workload {
         operation.keyNumber = pick(position++);
         key.set(operation.keyNumber);
         operation.key = key.bytes;
-        operation.value = values?.get(random.nextBelow(values.count)) ?? NO_VALUE;
+        operation.value = values?.get(random.nextBelow(values.count)) ?? EMPTY_VALUE;
         operation.field = -1;
         operation.scanLength = kind === OperationKind.scan ? 1 : 0;
       },
     };
     return client;
-  }
-
-  /** Does nothing: the operations do not depend on acknowledgements. */
-  acknowledge(): void {}
-
-  /** Returns `value`, since a record has a single field. */
-  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
-    return value;
   }
 }
 

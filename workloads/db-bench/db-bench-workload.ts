@@ -22,8 +22,12 @@ import { computePaddingShare, KeyBuffer, type KeyShape } from "../keys.ts";
 import { Random } from "../random.ts";
 import {
   type Access,
+  countDealt,
+  EMPTY_VALUE,
+  isWrite,
   type Operation,
   OperationKind,
+  PlainWorkload,
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
@@ -63,7 +67,7 @@ export interface DbBenchOptions extends AccessOptions {
   readonly isContinued?: boolean;
 }
 
-export class DbBenchWorkload implements Workload {
+export class DbBenchWorkload extends PlainWorkload implements Workload {
   readonly name: string;
   readonly benchmark: DbBenchmark;
   readonly recordCount: number;
@@ -77,9 +81,6 @@ export class DbBenchWorkload implements Workload {
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly paddingShare: number;
-  readonly fieldCount = 1;
-  /** This workload does not verify the values that it reads. */
-  readonly check = undefined;
   private readonly loadedCount: number;
   private readonly firstKey: number;
   private readonly random: Random;
@@ -90,9 +91,10 @@ export class DbBenchWorkload implements Workload {
 
   /** Throws WORKLOAD_UNKNOWN for the benchmark, WORKLOAD_VALUE for numbers out of range. */
   constructor(options: DbBenchOptions) {
+    super();
     const { records, operations, seed } = options;
-    const { valueBytes, keyBytes, compressionRatio } = checkDbBench(options);
     this.benchmark = findDbBenchmark(options.benchmark);
+    const { valueBytes, keyBytes, compressionRatio } = checkDbBench(options);
     this.name = this.benchmark.name;
     this.recordCount = records;
     this.loadedCount = Math.ceil(records * (options.isSparse ? 1 - 1 / Math.E : 1));
@@ -140,7 +142,7 @@ export class DbBenchWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.loadedCount - index) / count));
+    return countDealt(this.loadedCount, index, count);
   }
 
   /** Inserts every record once. Only rising keys come in order, which some stores load faster. */
@@ -167,12 +169,14 @@ export class DbBenchWorkload implements Workload {
     if (order === "mixgraph") {
       // Its puts are small, however large the loaded values are.
       const pool = this.prepareValues("load").getFilledPool();
-      this.mixgraph ??= new Mixgraph(this.recordCount, this.random, pool);
-      return this.mixgraph.createClient(createKey(), random, index);
+      this.mixgraph ??= {
+        keys: new MixgraphKeys(this.recordCount, this.random.split("ranges")),
+        values: createValuesBySize(pool, MIXGRAPH_VALUE_DISTRIBUTION.max, MIXGRAPH_VARIANTS),
+      };
+      return new MixgraphClient(this.mixgraph, createKey(), random, index);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
-    const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
-    const values = isWrite ? this.prepareValues("run") : undefined;
+    const values = isWrite(kind) ? this.prepareValues("run") : undefined;
     const calls = { size: this.access?.keysPerCall ?? 1, keys: this.operationCount };
     const run = { kind, createKey, values, scanLength, index, count, calls };
     const keys = this.keyCount;
@@ -192,14 +196,6 @@ export class DbBenchWorkload implements Workload {
     const bits = Math.ceil(Math.log2(2 * this.recordCount));
     return { bytes: buffer.bytes, set: (keyNumber) => buffer.setSpread(keyNumber, bits) };
   }
-
-  /** Does nothing: the operations do not depend on acknowledgements. */
-  acknowledge(): void {}
-
-  /** Returns `value`, since a record has a single field. */
-  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
-    return value;
-  }
 }
 
 type DbBenchKey = Pick<KeyBuffer, "bytes" | "set">;
@@ -216,17 +212,9 @@ function checkAccess({ name, shape, extraKeyBytes }: DbBenchmark, access: Access
   }
 }
 
-/**
- * Validates the options, and returns the optional ones with their defaults applied. Throws
- * WORKLOAD_UNKNOWN for an unknown benchmark, and WORKLOAD_VALUE for numbers out of range.
- */
-function checkDbBench(options: DbBenchOptions): {
-  readonly valueBytes: number;
-  readonly keyBytes: number;
-  readonly compressionRatio: number;
-} {
+/** Validates the numbers, and returns the optional ones with their defaults applied. */
+function checkDbBench(options: DbBenchOptions) {
   const { valueBytes = 100, keyBytes = 16, compressionRatio = DEFAULT_COMPRESSION_RATIO } = options;
-  findDbBenchmark(options.benchmark);
   checkInteger("records", options.records, 1, 2 ** 52);
   checkInteger("operations", options.operations, 0, Number.MAX_SAFE_INTEGER);
   checkInteger("seed", options.seed, 0, Number.MAX_SAFE_INTEGER);
@@ -241,7 +229,6 @@ function checkDbBench(options: DbBenchOptions): {
   return { valueBytes, keyBytes, compressionRatio };
 }
 
-const EMPTY_VALUE = new Uint8Array(0);
 /** A buffer for each key saves a copy, but takes nearly a kilobyte. This is for all clients. */
 const KEPT_KEYS_MAX = 4096;
 
@@ -340,18 +327,9 @@ class DbBenchClient implements RepeatingClient {
 const MIXGRAPH_VARIANTS = 16;
 
 /** State shared by the clients of mixgraph. */
-class Mixgraph {
-  private readonly keys: MixgraphKeys;
-  private readonly values: ValuesBySize;
-
-  constructor(records: number, random: Random, pool: Uint8Array) {
-    this.keys = new MixgraphKeys(records, random.split("ranges"));
-    this.values = createValuesBySize(pool, MIXGRAPH_VALUE_DISTRIBUTION.max, MIXGRAPH_VARIANTS);
-  }
-
-  createClient(key: DbBenchKey, random: Random, index: number): RepeatingClient {
-    return new MixgraphClient({ key, keys: this.keys, values: this.values, random, index });
-  }
+interface Mixgraph {
+  readonly keys: MixgraphKeys;
+  readonly values: ValuesBySize;
 }
 
 /** Prepared values, indexed by size and then by variant. */
@@ -368,15 +346,6 @@ function createValuesBySize(pool: Uint8Array, largest: number, variantCount: num
   );
 }
 
-interface MixgraphClientOptions {
-  readonly key: DbBenchKey;
-  readonly keys: MixgraphKeys;
-  readonly values: ValuesBySize;
-  readonly random: Random;
-  /** The number of the client. */
-  readonly index: number;
-}
-
 /** A client that draws its operations from the distributions in mixgraph.ts. */
 class MixgraphClient implements RepeatingClient {
   private readonly keys: MixgraphKeys;
@@ -387,15 +356,15 @@ class MixgraphClient implements RepeatingClient {
   private readonly key: DbBenchKey;
   private variant: number;
 
-  constructor(options: MixgraphClientOptions) {
-    this.keys = options.keys;
-    this.values = options.values;
+  constructor({ keys, values }: Mixgraph, key: DbBenchKey, random: Random, index: number) {
+    this.keys = keys;
+    this.values = values;
     // Clients that began with the same variant would write the same bytes at the same time.
-    this.variant = options.index % MIXGRAPH_VARIANTS;
-    this.keyRandom = options.random.split("keys");
-    this.kindRandom = options.random.split("kinds");
-    this.sizeRandom = options.random.split("sizes");
-    this.key = options.key;
+    this.variant = index % MIXGRAPH_VARIANTS;
+    this.keyRandom = random.split("keys");
+    this.kindRandom = random.split("kinds");
+    this.sizeRandom = random.split("sizes");
+    this.key = key;
   }
 
   next(operation: Operation): void {

@@ -1,4 +1,7 @@
 // Patterns that change during a run, which show how fast a store, its cache or its balancer adapts.
+//
+// A client's `position` in the run is counted in the operations of all clients, which are assumed
+// to take turns, so that a pattern does not depend on the speed of the store.
 
 import { YCSB_THETA, Zipfian, ZipfianShape } from "../generators/zipfian.ts";
 import { integerProperty, numberProperty } from "../properties.ts";
@@ -38,11 +41,12 @@ export const DIURNAL: PatternKind = {
       weights: weighReadsAndUpdates(day + swing / 2),
       ordered: false,
       createChooser(random, index, count) {
-        const timeline = new Timeline(index, count);
+        let position = index - count;
         const keys = new Zipfian(random.split("keys"), shape);
         return {
           choose(operation) {
-            const angle = (2 * Math.PI * timeline.next()) / dayOperations;
+            position += count;
+            const angle = (2 * Math.PI * position) / dayOperations;
             const isWrite = random.nextDouble() < day + (swing * (1 + Math.cos(angle))) / 2;
             operation.kind = isWrite ? OperationKind.update : OperationKind.read;
             operation.keyNumber = keys.next();
@@ -96,10 +100,11 @@ export const HOTSPOT_SHIFT: PatternKind = {
       weights: weighReadsAndUpdates(writeProportion),
       ordered: false,
       createChooser(random, index, count) {
-        const timeline = new Timeline(index, count);
+        let position = index - count;
         return {
           choose(operation) {
-            const shift = Math.floor(timeline.next() / shiftOperations);
+            position += count;
+            const shift = Math.floor(position / shiftOperations);
             const isHot = random.nextDouble() < hotProportion;
             const drawn = isHot ? random.nextBelow(hot) : hot + random.nextBelow(records - hot);
             const isWrite = random.nextDouble() < writeProportion;
@@ -149,11 +154,12 @@ export const FLASH_CROWD: PatternKind = {
       weights: weighReadsAndUpdates(writeProportion),
       ordered: false,
       createChooser(random, index, count) {
-        const timeline = new Timeline(index, count);
+        let position = index - count;
         const keys = new Zipfian(random.split("keys"), shape);
         return {
           choose(operation) {
-            const crowd = peak * computeCrowdSize((timeline.next() % period) / period);
+            position += count;
+            const crowd = peak * computeCrowdSize((position % period) / period);
             const isWrite = random.nextDouble() < writeProportion;
             operation.kind = isWrite ? OperationKind.update : OperationKind.read;
             operation.keyNumber = random.nextDouble() < crowd ? records - 1 : keys.next();
@@ -180,27 +186,4 @@ const DEFAULT_PERIOD = 1_000_000;
  */
 function getPeriod(operations: number): number {
   return operations === 0 ? DEFAULT_PERIOD : operations;
-}
-
-/**
- * Tracks a client's position in the run. The position is counted in operations, so that the pattern
- * does not depend on the speed of the store. Assumes that the clients issue operations round-robin.
- */
-class Timeline {
-  private readonly count: number;
-  private position: number;
-
-  constructor(index: number, count: number) {
-    this.count = count;
-    this.position = index - count;
-  }
-
-  /**
-   * Returns the 0-based position of the client's next operation among the operations of all
-   * clients.
-   */
-  next(): number {
-    this.position += this.count;
-    return this.position;
-  }
 }

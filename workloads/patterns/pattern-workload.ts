@@ -31,10 +31,14 @@ import {
 import { Random } from "../random.ts";
 import {
   type Access,
+  countDealt,
+  EMPTY_VALUE,
+  isWrite,
   type Lane,
   ONLY_LANE,
   type Operation,
   OperationKind,
+  PlainWorkload,
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
@@ -144,8 +148,6 @@ const VALUE_BYTES_MAX = 2 ** 30;
  */
 const POOL_SPARE_BYTES = 4 * 1024 * 1024;
 
-const EMPTY_VALUE = new Uint8Array(0);
-
 /**
  * The most recently created values, with the settings that produced them (`cacheKey`). A sweep runs
  * many workloads with the same seed in a row, and they share these values.
@@ -164,7 +166,7 @@ const COMMON_PROPERTIES = {
   compressionratio: numberProperty(String(DEFAULT_COMPRESSION_RATIO), 0, 1),
 };
 
-export class PatternWorkload implements Workload {
+export class PatternWorkload extends PlainWorkload implements Workload {
   readonly name: string;
   readonly recordCount: number;
   readonly operationCount: number;
@@ -175,9 +177,6 @@ export class PatternWorkload implements Workload {
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly paddingShare: number;
-  readonly fieldCount = 1;
-  /** This workload does not verify the values that it reads. */
-  readonly check = undefined;
   private readonly clients: number;
   private readonly pattern: Pattern;
   private readonly keys: PatternKeysOptions;
@@ -188,6 +187,7 @@ export class PatternWorkload implements Workload {
 
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_VALUE for numbers out of range. */
   constructor(kind: PatternKind, options: PatternWorkloadOptions, given: Properties) {
+    super();
     checkOptions(options);
     const {
       valueBytes,
@@ -264,7 +264,7 @@ export class PatternWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.recordCount - index) / count));
+    return countDealt(this.recordCount, index, count);
   }
 
   loadClient(index: number, count: number): WorkloadClient {
@@ -289,14 +289,6 @@ export class PatternWorkload implements Workload {
     const isClustered = shape === "rising" && scattered === this.recordCount;
     const client = this.createClient(isClustered ? scatter(chooser, scattered) : chooser, random);
     return applyAccess(client, this.access, () => random.split("misses"));
-  }
-
-  /** Does nothing: the operations do not depend on acknowledgements (I2). */
-  acknowledge(): void {}
-
-  /** Returns `value`, since a record has a single field. */
-  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
-    return value;
   }
 
   private createClient(chooser: Chooser, random: Random): RepeatingClient {
@@ -371,14 +363,6 @@ class PatternClient implements RepeatingClient {
       ? this.values[this.random.nextInt32() & (SIZE_COUNT - 1)]!
       : EMPTY_VALUE;
   }
-}
-
-function isWrite(kind: OperationKind): boolean {
-  return (
-    kind === OperationKind.update ||
-    kind === OperationKind.insert ||
-    kind === OperationKind.readModifyWrite
-  );
 }
 
 function checkOptions(options: PatternWorkloadOptions): void {

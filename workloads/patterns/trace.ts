@@ -7,14 +7,22 @@ import { Random } from "../random.ts";
 import { insertExpiryDeletes } from "../traces/expiries.ts";
 import { restoreFinalDeletes } from "../traces/final-deletes.ts";
 import {
-  isWrite,
   MODEL_TRACE_FORMAT,
   type OperationTrace,
   UNKNOWN_SIZE_INDEX,
 } from "../traces/operation-trace.ts";
 import { ROCKSDB_TRACE_FORMAT } from "../traces/rocksdb-reader.ts";
 import { createSampler } from "../traces/sampling.ts";
-import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
+import {
+  countDealt,
+  EMPTY_VALUE,
+  isWrite,
+  type Operation,
+  OperationKind,
+  PlainWorkload,
+  type Workload,
+  type WorkloadClient,
+} from "../workload.ts";
 
 export const TRACE = {
   name: "trace",
@@ -27,7 +35,6 @@ export const TRACE = {
  */
 const VALUES_MIN = 16_384;
 const VARIANTS_MIN = 4;
-const EMPTY_VALUE = new Uint8Array(0);
 
 interface TraceWorkloadOptions {
   readonly trace: OperationTrace | undefined;
@@ -70,7 +77,7 @@ export function hasTtls({ expiresUs }: OperationTrace): boolean {
  * For traces that include these columns, see Yang, Yue and Rashmi, "A large scale analysis of
  * hundreds of in-memory cache clusters at Twitter", OSDI 2020.
  */
-export class TraceWorkload implements Workload {
+export class TraceWorkload extends PlainWorkload implements Workload {
   readonly name = TRACE.name;
   readonly recordCount: number;
   readonly operationCount: number;
@@ -80,9 +87,6 @@ export class TraceWorkload implements Workload {
   readonly dataSet = TRACE.name;
   readonly recordBytesMax: number;
   readonly meanValueBytes: number;
-  readonly fieldCount = 1;
-  /** This workload does not verify the values that it reads. */
-  readonly check = undefined;
   readonly trace: OperationTrace;
   /** Whether a read may find nothing even if the replay deletes nothing. */
   readonly expectsMisses: boolean;
@@ -115,6 +119,7 @@ export class TraceWorkload implements Workload {
 
   /** Throws WORKLOAD_VALUE if there is no trace, or if a number is out of range. */
   constructor(options: TraceWorkloadOptions, given: Properties) {
+    super();
     const { operations, valueBytes, seed, clients = 1, isTimed = false } = options;
     if (options.trace === undefined)
       throw new WorkloadError("WORKLOAD_VALUE", "trace: no trace file was specified");
@@ -182,7 +187,7 @@ export class TraceWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.recordCount - index) / count));
+    return countDealt(this.recordCount, index, count);
   }
 
   loadClient(index: number, count: number): WorkloadClient {
@@ -242,14 +247,6 @@ export class TraceWorkload implements Workload {
     // key's value.
     operation.keyNumber = trace.keys[position]! + trace.redirected[position]! * trace.table.count;
     return trace.amounts[position]!;
-  }
-
-  /** Does nothing: the operations do not depend on acknowledgements. */
-  acknowledge(): void {}
-
-  /** Returns `value`, since a record has a single field. */
-  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
-    return value;
   }
 }
 

@@ -19,9 +19,11 @@ import {
 } from "../properties.ts";
 import { Random } from "../random.ts";
 import {
+  countDealt,
   FIRST_STEP_KIND,
   ONLY_LANE,
   OperationKind,
+  PlainWorkload,
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
@@ -32,7 +34,7 @@ import type { LoadContext, ParameterValues, Requirement, Store } from "./public.
 const TIMEOUT_MS = 30_000;
 const VALUE_BYTES_MAX = 2 ** 30;
 
-export class StepWorkload implements Workload {
+export class StepWorkload extends PlainWorkload implements Workload {
   readonly name: string;
   readonly recordCount: number;
   readonly operationCount: number;
@@ -42,8 +44,6 @@ export class StepWorkload implements Workload {
   readonly kinds: readonly OperationKind[];
   readonly dataSet: string;
   readonly recordBytesMax: number;
-  readonly fieldCount = 1;
-  readonly check = undefined;
   readonly stepNames: readonly string[];
   readonly requires: readonly Requirement[];
   readonly timeoutMs: number;
@@ -59,6 +59,7 @@ export class StepWorkload implements Workload {
 
   /** Throws WORKLOAD_PROPERTY_UNKNOWN or _VALUE, and WORKLOAD_MODULE for invalid weights. */
   constructor(file: string, definition: WorkloadDefinition, options: WorkloadOptions) {
+    super();
     this.name = file;
     this.recordCount = options.records;
     this.operationCount = options.operations;
@@ -83,7 +84,7 @@ export class StepWorkload implements Workload {
 
   loadCount(index: number, count: number): number {
     if (this.#definition.load === undefined) return 0;
-    return Math.max(0, Math.ceil((this.recordCount - index) / count));
+    return countDealt(this.recordCount, index, count);
   }
 
   loadClient(index: number, count: number): WorkloadClient {
@@ -121,12 +122,6 @@ export class StepWorkload implements Workload {
         operation.step = steps[index];
       },
     };
-  }
-
-  acknowledge(): void {}
-
-  mergeField(_record: Uint8Array, _field: number, value: Uint8Array): Uint8Array {
-    return value;
   }
 
   #createContext(random: Random, sequence: Sequence): LoadContext {

@@ -14,13 +14,12 @@ import { type CsvLayout, CsvReader, type CsvTable, detectLayout } from "../csv.t
 import type { CsvRow } from "../csv-row.ts";
 import type { Line } from "../lines.ts";
 import { describeUnknownName, quoteInput } from "../nearest.ts";
-import { OperationKind } from "../workload.ts";
+import { isWrite, OperationKind } from "../workload.ts";
 import { CsvTimes } from "./csv-times.ts";
 import { KeyTable } from "./key-table.ts";
 import {
   createMalformedError,
   describeCutOff,
-  isWrite,
   type OperationTrace,
   sortCounts,
   UNKNOWN,

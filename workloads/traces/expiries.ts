@@ -1,7 +1,7 @@
 // Finds the records that expire during a trace, and replays their expiry without a clock.
 
-import { OperationKind } from "../workload.ts";
-import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "./operation-trace.ts";
+import { isWrite, OperationKind } from "../workload.ts";
+import { type OperationTrace, UNKNOWN_SIZE_INDEX } from "./operation-trace.ts";
 
 /**
  * Lists the records that expire during the trace, before they are overwritten or deleted, in order.

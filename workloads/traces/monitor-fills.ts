@@ -2,8 +2,8 @@
 // not known to exist has missed if a SET of that key soon follows it. Clients that miss at the same
 // time all fill the cache, so each SET accounts for one GET.
 
-import { OperationKind } from "../workload.ts";
-import { isWrite, type OperationTrace, UNKNOWN_SIZE_INDEX } from "./operation-trace.ts";
+import { isWrite, OperationKind } from "../workload.ts";
+import { type OperationTrace, UNKNOWN_SIZE_INDEX } from "./operation-trace.ts";
 import { SECOND_US } from "./timeline.ts";
 
 /** The longest time that an application is assumed to need to compute a missing value. */

@@ -1,7 +1,7 @@
 // A trace in memory, as the readers of all formats produce it.
 
 import { WorkloadError } from "../errors.ts";
-import { OperationKind } from "../workload.ts";
+import { isWrite, OperationKind } from "../workload.ts";
 import { ensureIndex, trimArray } from "./growing-arrays.ts";
 import { KeyTable } from "./key-table.ts";
 
@@ -352,11 +352,6 @@ export class OperationTrace {
 /** Orders counts for `OperationTrace.leftOut`, and omits those that are 0. */
 export function sortCounts(counts: ReadonlyMap<string, number>): Map<string, number> {
   return new Map([...counts].filter(([, count]) => count > 0).sort((a, b) => b[1] - a[1]));
-}
-
-export function isWrite(kind: OperationKind): boolean {
-  const { update, insert, readModifyWrite } = OperationKind;
-  return kind === update || kind === insert || kind === readModifyWrite;
 }
 
 export function createMalformedError(line: number, problem: string): WorkloadError {

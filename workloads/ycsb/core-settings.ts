@@ -128,7 +128,7 @@ export function resolveProperties(
 }
 
 function readCoreSettings(reader: PropertyReader<PropertyName>): CoreSettings {
-  const settings: CoreSettings = {
+  return {
     ...readRange(reader),
     ...readFields(reader),
     ...readMix(reader),
@@ -140,7 +140,6 @@ function readCoreSettings(reader: PropertyReader<PropertyName>): CoreSettings {
     writeAllFields: reader.boolean("writeallfields"),
     seed: reader.number("ringbench.seed"),
   };
-  return settings;
 }
 
 function readRange(reader: PropertyReader<PropertyName>) {

@@ -27,6 +27,8 @@ import { createPropertyValueError } from "../properties.ts";
 import { Random } from "../random.ts";
 import {
   type Access,
+  countDealt,
+  EMPTY_VALUE,
   type Lane,
   ONLY_LANE,
   type Operation,
@@ -121,7 +123,7 @@ export class CoreWorkload implements Workload {
   }
 
   loadCount(index: number, count: number): number {
-    return Math.max(0, Math.ceil((this.settings.insertCount - index) / count));
+    return countDealt(this.settings.insertCount, index, count);
   }
 
   loadClient(index: number, count: number): WorkloadClient {
@@ -192,7 +194,9 @@ function readHistogramTable(
   );
 }
 
-const EMPTY_VALUE = new Uint8Array(0);
+function createKeyWriter({ hashedInserts, zeroPadding }: CoreSettings): KeyWriter {
+  return new KeyWriter({ hashed: hashedInserts, zeroPadding });
+}
 
 /** Inserts every `count`-th record, starting with number `index`. */
 class CoreLoadClient implements WorkloadClient {
@@ -202,10 +206,7 @@ class CoreLoadClient implements WorkloadClient {
   private keyNumber: number;
 
   constructor(settings: CoreSettings, values: ValueSource, index: number, count: number) {
-    this.keyWriter = new KeyWriter({
-      hashed: settings.hashedInserts,
-      zeroPadding: settings.zeroPadding,
-    });
+    this.keyWriter = createKeyWriter(settings);
     this.values = values;
     this.stride = count;
     this.keyNumber = settings.insertStart + index;
@@ -261,10 +262,7 @@ class CoreRunClient implements RepeatingClient {
     this.counter = deps.counter;
     this.lane = deps.lane;
     this.loaded = settings.recordCount;
-    this.keyWriter = new KeyWriter({
-      hashed: settings.hashedInserts,
-      zeroPadding: settings.zeroPadding,
-    });
+    this.keyWriter = createKeyWriter(settings);
     this.reusesValues = settings.dataIntegrity || settings.fieldLengthDistribution !== "constant";
     this.readsField = !settings.readAllFields;
     // A single field is the whole record, so writing it requires no read.

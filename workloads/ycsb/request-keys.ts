@@ -91,7 +91,9 @@ export class RequestKeys {
       return new Scrambled(random, insertStart, items, this.settings.theta);
     }
     const items = insertCount + expected;
-    return new Scattered(new TrueZipf(random, items, this.settings.theta), insertStart, items);
+    const ranks = new TrueZipf(random, items, this.settings.theta);
+    const permutation = new Permutation(items);
+    return { next: () => insertStart + permutation.at(ranks.next()) };
   }
 }
 
@@ -128,23 +130,6 @@ class BackFromLast implements IntegerGenerator {
       const keyNumber = this.counter.lastValue - this.distances.next();
       if (keyNumber >= 0) return keyNumber;
     }
-  }
-}
-
-/** Maps ranks to keys by a permutation. */
-class Scattered implements IntegerGenerator {
-  private readonly ranks: IntegerGenerator;
-  private readonly min: number;
-  private readonly permutation: Permutation;
-
-  constructor(ranks: IntegerGenerator, min: number, items: number) {
-    this.ranks = ranks;
-    this.min = min;
-    this.permutation = new Permutation(items);
-  }
-
-  next(): number {
-    return this.min + this.permutation.at(this.ranks.next());
   }
 }
 

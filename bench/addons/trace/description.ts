@@ -2,11 +2,10 @@
 
 import { listExpiries } from "../../../workloads/traces/expiries.ts";
 import {
-  isWrite,
   type OperationTrace,
   UNKNOWN_SIZE_INDEX,
 } from "../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../workloads/workload.ts";
+import { isWrite, OperationKind } from "../../../workloads/workload.ts";
 import { describeArrivals } from "./description/arrivals.ts";
 import { describeCache } from "./description/hit-ratios.ts";
 import { LogHistogram } from "./description/log-histogram.ts";

@@ -7,8 +7,8 @@
 //     if it adds more than ROUNDING_SHARE_MAX, or if the key is read before or just after it ends.
 
 import { hasTtls } from "../../../workloads/patterns/trace.ts";
-import { isWrite, type OperationTrace } from "../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../workloads/workload.ts";
+import type { OperationTrace } from "../../../workloads/traces/operation-trace.ts";
+import { isWrite, OperationKind } from "../../../workloads/workload.ts";
 
 const ROUNDING_SHARE_MAX = 0.1;
 /** An EXPIRE that follows its SET adds a moment to the TTL, which must not add a whole second. */

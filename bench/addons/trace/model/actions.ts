@@ -3,8 +3,8 @@
 // keys that are read, and that a miss is soon followed by a write.
 
 import type { Random } from "../../../../workloads/random.ts";
-import { isWrite, type OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
+import type { OperationTrace } from "../../../../workloads/traces/operation-trace.ts";
+import { isWrite, OperationKind } from "../../../../workloads/workload.ts";
 
 export const Action = {
   hit: 0,

@@ -1,12 +1,8 @@
 // Judges a model by drawing traces from it and measuring them like the original.
 
 import { z } from "zod";
-import {
-  isWrite,
-  type OperationTrace,
-  UNKNOWN,
-} from "../../../../workloads/traces/operation-trace.ts";
-import { OperationKind } from "../../../../workloads/workload.ts";
+import { type OperationTrace, UNKNOWN } from "../../../../workloads/traces/operation-trace.ts";
+import { isWrite, OperationKind } from "../../../../workloads/workload.ts";
 import { Action, isWriteAction, listActions } from "./actions.ts";
 import { ASSUMED_VALUE_BYTES, simulateBlockMisses } from "./block-cache.ts";
 import { accumulateHits, estimateHits } from "./depth-bins.ts";
