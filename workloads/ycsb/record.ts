@@ -49,32 +49,6 @@ export class RecordLayout {
     for (let i = 0; i < this.lengthBytes; i++) record[start + i] = length >>> (8 * i);
   }
 
-  /** Creates a record. Throws WORKLOAD_RECORD if the number or the lengths of fields do not fit. */
-  encode(fields: readonly Uint8Array[]): Uint8Array {
-    if (fields.length !== this.fieldCount)
-      throw this.createMismatchError(`a record with ${fields.length} fields`);
-    let end = this.headerBytes;
-    for (const field of fields) end += this.checkLength(field.length);
-    const record = new Uint8Array(end);
-    let offset = this.headerBytes;
-    for (let i = 0; i < fields.length; i++) {
-      this.writeLength(record, i, fields[i]!.length);
-      record.set(fields[i]!, offset);
-      offset += fields[i]!.length;
-    }
-    return record;
-  }
-
-  /**
-   * Returns a view of field `field`, 0 <= field < fieldCount. Throws WORKLOAD_RECORD if `record`
-   * has a different layout.
-   */
-  field(record: Uint8Array, field: number): Uint8Array {
-    this.checkLayout(record);
-    const start = this.fieldStart(record, field);
-    return record.subarray(start, start + this.fieldLength(record, field));
-  }
-
   /**
    * Replaces one field and returns the record as a view, valid until the next call. Throws
    * WORKLOAD_RECORD if `record` has another layout, or `value` does not fit it.
@@ -113,12 +87,11 @@ export class RecordLayout {
     return length;
   }
 
-  private checkLength(length: number): number {
+  private checkLength(length: number): void {
     const fits = this.constant
       ? length === this.fieldLengthMaxBytes
       : length <= this.fieldLengthMaxBytes;
     if (!fits) throw this.createMismatchError(`a field of ${length} bytes`);
-    return length;
   }
 
   /** Whether the record has this layout. */

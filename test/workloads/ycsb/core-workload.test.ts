@@ -7,6 +7,7 @@ import { computeChiSquarePValue } from "../generators/chi-square.ts";
 import { computeYcsbZipfianDistribution } from "../generators/exact-distributions.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";
 import { createPresetWorkload, createTestCoreWorkload } from "./core.ts";
+import { getField } from "./record-fields.ts";
 
 const ALPHA = 1e-4;
 
@@ -175,7 +176,7 @@ describe("the contents of operations", () => {
     for (const { field, value } of takeClientOperations(workload.runClient(0, 1), 200)) {
       for (const record of records) {
         const merged = workload.mergeField(record, field, value);
-        expect(Buffer.compare(workload.layout.field(merged, field), value)).toBe(0);
+        expect(Buffer.compare(getField(workload.layout, merged, field), value)).toBe(0);
       }
     }
   });

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { WorkloadError } from "../../../workloads/errors.ts";
 import { RecordLayout } from "../../../workloads/ycsb/record.ts";
+import { encodeRecord, getField } from "./record-fields.ts";
 
 const CONSTANT = { fieldCount: 3, fieldLengthMaxBytes: 4, constant: true };
 
@@ -17,9 +18,9 @@ describe("records with constant field lengths", () => {
   const layout = new RecordLayout(CONSTANT);
 
   test("a record is the concatenation of its fields", () => {
-    const record = layout.encode([toBytes("aaaa"), toBytes("bbbb"), toBytes("cccc")]);
+    const record = encodeRecord(layout, [toBytes("aaaa"), toBytes("bbbb"), toBytes("cccc")]);
     expect(toText(record)).toBe("aaaabbbbcccc");
-    expect(toText(layout.field(record, 1))).toBe("bbbb");
+    expect(toText(getField(layout, record, 1))).toBe("bbbb");
   });
 
   test("mergeField replaces one field, and returns a view of a reused buffer", () => {
@@ -32,12 +33,11 @@ describe("records with constant field lengths", () => {
 
   test.each([
     ["a record of the wrong length", () => layout.mergeField(toBytes("short"), 0, toBytes("aaaa"))],
-    ["an empty record", () => layout.field(new Uint8Array(0), 0)],
+    ["an empty record", () => layout.mergeField(new Uint8Array(0), 0, toBytes("aaaa"))],
     [
       "a field of the wrong length",
       () => layout.mergeField(toBytes("aaaabbbbcccc"), 0, toBytes("a")),
     ],
-    ["too few fields", () => layout.encode([toBytes("aaaa")])],
   ])("%s throws a WorkloadError", (_what, call) => {
     expect(call).toThrow(WorkloadError);
     expect(call).toThrow("does not match the layout of 3 fields of 4 bytes");
@@ -55,10 +55,10 @@ describe("records with varying field lengths", () => {
       const layout = new RecordLayout({ fieldCount: 3, fieldLengthMaxBytes, constant: false });
       expect(layout.headerBytes).toBe(headerBytes);
       const fields = [toBytes("a"), toBytes(""), toBytes("x".repeat(fieldLengthMaxBytes))];
-      const record = layout.encode(fields);
+      const record = encodeRecord(layout, fields);
       expect(record.length).toBe(headerBytes + 1 + fieldLengthMaxBytes);
       fields.forEach((field, i) => {
-        expect(toText(layout.field(record, i))).toBe(toText(field));
+        expect(toText(getField(layout, record, i))).toBe(toText(field));
       });
     },
   );
@@ -72,14 +72,14 @@ describe("records with varying field lengths", () => {
         fc.array(fc.tuple(fc.nat(3), field), { maxLength: 8 }),
         (start, merges) => {
           const fields: Uint8Array[] = [...start];
-          let record = layout.encode(fields);
+          let record = encodeRecord(layout, fields);
           for (const [index, value] of merges) {
             fields[index] = value;
             record = Uint8Array.from(layout.mergeField(record, index, value));
           }
-          expect(Buffer.compare(record, layout.encode(fields))).toBe(0);
+          expect(Buffer.compare(record, encodeRecord(layout, fields))).toBe(0);
           fields.forEach((expected, i) => {
-            expect(Buffer.compare(layout.field(record, i), expected)).toBe(0);
+            expect(Buffer.compare(getField(layout, record, i), expected)).toBe(0);
           });
         },
       ),
@@ -89,7 +89,7 @@ describe("records with varying field lengths", () => {
 
   test("a record that is too long or too short is rejected", () => {
     const layout = new RecordLayout({ fieldCount: 2, fieldLengthMaxBytes: 9, constant: false });
-    const record = layout.encode([toBytes("abc"), toBytes("de")]);
+    const record = encodeRecord(layout, [toBytes("abc"), toBytes("de")]);
     for (const wrong of [record.subarray(1), Buffer.concat([record, toBytes("x")]), toBytes("")]) {
       expect(() => layout.mergeField(wrong, 0, toBytes("a"))).toThrow("up to 9 bytes");
     }

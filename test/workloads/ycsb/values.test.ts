@@ -15,6 +15,7 @@ import { RecordLayout } from "../../../workloads/ycsb/record.ts";
 import { IntegritySource } from "../../../workloads/ycsb/values.ts";
 import { computeChiSquarePValue } from "../generators/chi-square.ts";
 import { createBlankOperation } from "../operation.ts";
+import { getField } from "./record-fields.ts";
 
 function createWorkload(...overrides: string[]): CoreWorkload {
   const base = ["recordcount=2000", "operationcount=1000"];
@@ -105,7 +106,7 @@ describe("field length distributions", () => {
     for (let i = 0; i < records; i++) {
       client.next(filled);
       for (let field = 0; field < core.fieldCount; field++) {
-        lengths.push(core.layout.field(filled.value, field).length);
+        lengths.push(getField(core.layout, filled.value, field).length);
       }
     }
     return lengths;
@@ -164,7 +165,7 @@ function generateIntegrityValue(key: string, field: number, length: number): str
   });
   const source = new IntegritySource(layout, "field");
   const bytes = Buffer.from(key, "latin1");
-  const fromRecord = layout.field(source.record(bytes), field);
+  const fromRecord = getField(layout, source.record(bytes), field);
   const value = Buffer.from(fromRecord).toString("latin1");
   expect(Buffer.from(source.field(bytes, field)).toString("latin1")).toBe(value);
   return value;
