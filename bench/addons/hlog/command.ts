@@ -70,10 +70,8 @@ function parseUnit({ unit }: HlogFlags): string | undefined {
 }
 
 function formatEarlyIntervalsWarning(count: number): string {
-  const intervals = count === 1 ? "1 interval" : `${count} intervals`;
-  return (
-    `${intervals} began before the log's start time and ` + `${count === 1 ? "is" : "are"} excluded`
-  );
+  const [intervals, are] = count === 1 ? ["1 interval", "is"] : [`${count} intervals`, "are"];
+  return `${intervals} began before the log's start time and ${are} excluded`;
 }
 
 function parseSeconds(flag: string, text: string): number {

@@ -68,9 +68,9 @@ async function repair(
   const parent = path.dirname(path.resolve(out));
   const existingAncestor = findExistingAncestor(parent);
   warnAboutLeftovers(context, parent);
-  const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
+  using interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const display = new ProgressDisplay(context);
-  const tempDir = new DataDir(parent);
+  using tempDir = new DataDir(parent);
   try {
     const { signal } = interrupt;
     const temporary = path.join(tempDir.path, "repaired");
@@ -101,8 +101,6 @@ async function repair(
     return Exit.interrupted;
   } finally {
     display.clear();
-    tempDir.close();
-    interrupt.close();
   }
 }
 

@@ -7,7 +7,7 @@ import {
   type FolderReport,
   verifyFolder,
 } from "../../../engines/verify/verify-folder.ts";
-import { formatBytes, formatCount } from "../../../reports/format.ts";
+import { formatBytes, formatCount, formatCountWithNoun } from "../../../reports/format.ts";
 import type { VerifyDocument } from "../../../reports/model/commands/verify.ts";
 import type { CliContext } from "../../cli/context.ts";
 import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
@@ -64,7 +64,7 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
     clean: report.problems.length === 0,
     ...rest,
     ...(liveRecords === undefined ? {} : { liveRecords }),
-    ...(stores === undefined ? {} : { stores: [...stores] }),
+    ...(stores === undefined ? {} : { stores }),
     problems: [...report.problems],
     notes: [...report.notes],
   };
@@ -75,22 +75,21 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
   return Exit.bad;
 }
 
-function formatVerdict({ problems }: FolderReport): string {
-  const count = problems.length;
-  return count === 0 ? "clean" : `damaged: ${formatCount(count)} problem${count === 1 ? "" : "s"}`;
+function formatVerdict({ problems: { length } }: FolderReport): string {
+  return length === 0 ? "clean" : `damaged: ${formatCountWithNoun(length, "problem")}`;
 }
 
 function formatReport(dir: string, report: VerifiedFolder): string {
-  const { engine, format, filesChecked, recordsChecked, bytesChecked, liveRecords } = report;
+  const { engine, format, bytesChecked, liveRecords } = report;
+  const files = formatCountWithNoun(report.filesChecked, "file");
+  const records = formatCountWithNoun(report.recordsChecked, "record");
   const live = liveRecords === undefined ? "" : `, ${formatCount(liveRecords)} of them live`;
   const lines = [
     `${dir}: ${engine}, format ${format}`,
-    `${formatCount(filesChecked)} file${filesChecked === 1 ? "" : "s"}, ` +
-      `${formatCount(recordsChecked)} record${recordsChecked === 1 ? "" : "s"}${live}, ` +
-      `${formatBytes(bytesChecked)} checked`,
+    `${files}, ${records}${live}, ${formatBytes(bytesChecked)} checked`,
     ...(report.stores ?? []).map(formatStore),
     ...report.problems.flatMap(formatProblem),
-    ...report.notes.map(formatNote),
+    ...report.notes.map(({ file, message }) => `note: ${file}: ${message}`),
     formatVerdict(report),
   ];
   return `${lines.join("\n")}\n`;
@@ -105,20 +104,11 @@ function formatProblem({ file, offset, message, cure: fix }: FolderProblem): str
   return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${fix}`];
 }
 
-function formatNote({ file, message }: FolderNote): string {
-  return `note: ${file}: ${message}`;
-}
-
-interface VerifiedStore {
-  readonly dir: string;
-  readonly engine: string;
-  readonly clean: boolean;
-  readonly recordsChecked: number;
-}
+type VerifiedStore = NonNullable<VerifyDocument["stores"]>[number];
 
 /** The counts are sums over `stores`, which is absent for a single engine. */
 interface VerifiedFolder extends FolderReport {
-  readonly stores?: readonly VerifiedStore[];
+  readonly stores?: VerifiedStore[];
 }
 
 /**
@@ -135,7 +125,7 @@ async function verifyCluster(
   const filesChecked = marker === undefined ? 0 : 1;
   const sum = { filesChecked, recordsChecked: 0, bytesChecked: 0, liveRecords: 0 };
   const problems = findClusterProblems(dir);
-  const notes: FolderReport["notes"][number][] = [];
+  const notes: FolderNote[] = [];
   for (const storeDir of listStoreFolders(dir)) {
     const report = await check(storeDir);
     const { engine, recordsChecked } = report;

@@ -63,18 +63,14 @@ export async function* executeRivalTrial(
   // Each client of a rival is a thread of its program.
   const mark = (row: Row): Row => ({ ...row, via: "rival", threads: row.concurrency });
   const skip = (run: PlannedRun) => mark({ ...createEmptyRow(run), skipped: "not supported" });
-  const dataDir = new DataDir(dataParent);
+  using dataDir = new DataDir(dataParent);
   let next = 0;
-  try {
-    for await (const row of runProcesses(settings, { ...observer, run: first.repeat, dataDir })) {
-      while (runs[next]!.workload.name !== row.benchmark) yield skip(runs[next++]!);
-      next++;
-      yield mark({ ...row, target: first.target });
-    }
-    if (!observer.signal.aborted) yield* runs.slice(next).map(skip);
-  } finally {
-    dataDir.close();
+  for await (const row of runProcesses(settings, { ...observer, run: first.repeat, dataDir })) {
+    while (runs[next]!.workload.name !== row.benchmark) yield skip(runs[next++]!);
+    next++;
+    yield mark({ ...row, target: first.target });
   }
+  if (!observer.signal.aborted) yield* runs.slice(next).map(skip);
 }
 
 /** A program may start its own timer a little after that of the limit. */

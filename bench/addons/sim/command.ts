@@ -16,8 +16,8 @@ import {
 import type { Row } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
 import type { CliContext } from "../../cli/context.ts";
-import { Interrupt } from "../../cli/terminal/interrupt.ts";
-import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
+import { InterruptibleDisplay } from "../../cli/terminal/interruptible-display.ts";
+import type { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
 import { captureEnvironment } from "../../doctor/environment.ts";
 import { makeResult } from "../../measure/result.ts";
 import type { Timer } from "../../measure/time/timer.ts";
@@ -166,14 +166,13 @@ async function runSimulation(
     new URL("./thread.ts", import.meta.url),
     "the run did not fit in memory; use fewer --minutes and more --seeds instead",
   );
-  const display = new ProgressDisplay(context);
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
-  const progress = new SimProgress(display, context.timer, task);
+  using display = new InterruptibleDisplay(context);
+  using progress = new SimProgress(display, context.timer, task);
   const rows: Row[] = [];
   try {
     const result = await thread.run(
       task,
-      interrupt.signal,
+      display.signal,
       (note) => {
         if (note.kind === "row") rows.push(note.row);
         else progress.receive(note);
@@ -185,9 +184,6 @@ async function runSimulation(
   } catch (error) {
     await thread.close();
     throw error;
-  } finally {
-    progress.close();
-    interrupt.close();
   }
 }
 
@@ -235,9 +231,8 @@ function parsePlantedBug(scenario: Scenario, name: string | undefined): string |
   const others = SCENARIOS.filter(({ bugs }) => Object.hasOwn(bugs, name));
   if (names.includes(name) || others.length === 0) return parseChoice("--plant", name, names);
   const all = others.map((other) => other.name).join(" or ");
-  const message =
-    `--plant ${name} is not a bug of scenario ` + `${scenario.name}: add --scenario ${all}`;
-  throw new UsageError(message);
+  const problem = `--plant ${name} is not a bug of scenario ${scenario.name}`;
+  throw new UsageError(`${problem}: add --scenario ${all}`);
 }
 
 /**
@@ -324,9 +319,8 @@ class SimProgress {
     }
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     this.#cancel();
-    this.#display.clear();
   }
 
   /**

@@ -7,9 +7,8 @@ import type { TraceDocument } from "../../../reports/model/trace.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import { VALUE_BYTES_MAX } from "../../../workloads/traces/operation-trace.ts";
 import type { CliContext } from "../../cli/context.ts";
-import { Interrupt } from "../../cli/terminal/interrupt.ts";
+import { InterruptibleDisplay } from "../../cli/terminal/interruptible-display.ts";
 import { getOutputWidth, printLines } from "../../cli/terminal/print-lines.ts";
-import { ProgressDisplay } from "../../cli/terminal/progress-display.ts";
 import { WorkThread } from "../../run/worker/work-thread.ts";
 import { parseBytes } from "../../spec/numbers.ts";
 import { checkReportFolder } from "../../system/folders.ts";
@@ -61,39 +60,34 @@ async function runTrace(context: CliContext, file: string, flags: TraceFlags): P
     );
   }
   checkReportFolder(out);
-  const display = new ProgressDisplay(context);
   // The handler stays until the files are written, so that Ctrl-C leaves no temporary file.
-  const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
-  try {
-    const outcome = await runOnThread({ file, valueBytes, modelFile }, display, interrupt.signal);
-    if (outcome === undefined) {
-      context.warn("interrupted: the trace was not described, and no file was written");
-      return Exit.interrupted;
-    }
-    const { document, modelText } = outcome;
-    const shared = redactDocument(document);
-    const page = out === undefined ? undefined : saveTraceReport(out, shared);
-    if (modelFile !== undefined) saveFile(modelFile, modelText!);
-    const closing = [...(page ? [`report: ${page}`] : []), suggestNext(context, document)];
-    if (flags.json) {
-      context.out(`${JSON.stringify(shared)}\n`);
-      if (page) context.warn(closing[0]!);
-    } else {
-      const lines = formatTraceLines(document, getOutputWidth(context));
-      printLines(context, [...lines, "", ...closing.map(toSingleLine)]);
-    }
-    return Exit.ok;
-  } finally {
-    interrupt.close();
+  using display = new InterruptibleDisplay(context);
+  const outcome = await runOnThread({ file, valueBytes, modelFile }, display);
+  if (outcome === undefined) {
+    context.warn("interrupted: the trace was not described, and no file was written");
+    return Exit.interrupted;
   }
+  const { document, modelText } = outcome;
+  const shared = redactDocument(document);
+  const page = out === undefined ? undefined : saveTraceReport(out, shared);
+  if (modelFile !== undefined) saveFile(modelFile, modelText!);
+  const closing = [...(page ? [`report: ${page}`] : []), suggestNext(context, document)];
+  if (flags.json) {
+    context.out(`${JSON.stringify(shared)}\n`);
+    if (page) context.warn(closing[0]!);
+  } else {
+    const lines = formatTraceLines(document, getOutputWidth(context));
+    printLines(context, [...lines, "", ...closing.map(toSingleLine)]);
+  }
+  return Exit.ok;
 }
 
 /** Returns undefined if it was interrupted. */
 async function runOnThread(
   task: TraceTask,
-  display: ProgressDisplay,
-  signal: AbortSignal,
+  display: InterruptibleDisplay,
 ): Promise<TraceOutcome | undefined> {
+  const { signal } = display;
   const thread = WorkThread.take<TraceTask, TraceStatus, TraceOutcome>(
     new URL("./thread.ts", import.meta.url),
     "the trace did not fit in memory; describe a shorter part of it",

@@ -53,9 +53,7 @@ export function summarizeLog(text: string, filter: LogFilter = {}): LogSummary {
   const reader = new IntervalLogReader(text);
   const byTag = new Map<string | null, Merger>();
   for (const { tag, histogram } of reader.intervals(filter)) {
-    let merger = byTag.get(tag);
-    if (merger === undefined) byTag.set(tag, (merger = new Merger()));
-    merger.add(histogram);
+    byTag.getOrInsertComputed(tag, () => new Merger()).add(histogram);
   }
   const total = new Merger();
   for (const merger of byTag.values()) total.addMerger(merger);
