@@ -181,7 +181,7 @@ export interface Workload {
   readonly check: ValueCheck | undefined;
 }
 
-/** Returns how many of `total` records client `index` of `count` gets, if they are dealt in turn. */
+/** Returns how many of `total` records client `index` of `count` gets when dealt in turn. */
 export function countDealt(total: number, index: number, count: number): number {
   return Math.max(0, Math.ceil((total - index) / count));
 }

@@ -60,7 +60,8 @@ export function resolveLevels(kind: ServedKind, requested: StoreAddressFlags) {
     const known = kind[operations];
     const level = requested[operations] ?? known[0]!;
     if (known.includes(level)) return level;
-    const problem = `unknown consistency level ${quoteInput(level)} for ${operations} on this store`;
+    const subject = `${quoteInput(level)} for ${operations} on this store`;
+    const problem = `unknown consistency level ${subject}`;
     throw new StoreError("STORE_LEVEL", `${problem}; ${suggestNames(level, known)}`);
   };
   return { read: resolve("reads"), write: resolve("writes") };
