@@ -19,12 +19,7 @@ import {
   NOT_FOUND,
   SUCCESS_OUTCOMES,
 } from "../../analysis/metrics/latencies.ts";
-import {
-  type Metric,
-  OPS_PER_SEC,
-  P99,
-  WRITE_AMPLIFICATION,
-} from "../../analysis/metrics/metrics.ts";
+import { type Metric, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../analysis/metrics/steps.ts";
 import { formatNameWithProblem, SPEED_METRICS } from "../../analysis/problems.ts";
 import { summarizeRankingMetric } from "../../analysis/verdict.ts";
@@ -56,14 +51,7 @@ import type { ChartSpec } from "../chart-spec.ts";
 import { renderChart } from "../charts/chart-markup.ts";
 import { createPercentileChart, createRankingBarChart } from "../charts/charts.ts";
 import { stackRecoveryCharts } from "../charts/recovery-charts.ts";
-import {
-  createCpuChart,
-  createDeviceIoChart,
-  createEngineStatsChart,
-  createReadAmplificationChart,
-  createSizeChart,
-  createWriteAmplificationChart,
-} from "../charts/sample-charts.ts";
+import { createSizeChart } from "../charts/size-chart.ts";
 import { type Detail, thinSet } from "../charts/thinning.ts";
 import {
   createHeatChart,
@@ -112,7 +100,6 @@ export function renderSetSection(
     return { ...shown, groups };
   };
   const markedForThroughput = markProblems(downsampled, showsThroughput(rows) ? OPS_PER_SEC : P99);
-  const markedForAmplification = markProblems(downsampled, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
   const addChart = (spec: ChartSpec | undefined, caption: string | Markup): Markup | undefined => {
     if (spec === undefined) return undefined;
@@ -144,14 +131,6 @@ ${stack.map((chart) => addChart(...chart))}</div>`
     ),
     addOptionalChart(() => createSuccessRateChart(downsampled), formatSuccessRateCaption(set)),
     addOptionalChart(() => createSizeChart(markedForThroughput), SAMPLED_CAPTION),
-    addOptionalChart(
-      () => createWriteAmplificationChart(markedForAmplification),
-      `${WRITTEN_CAPTION}${describeEventLanes(set)}`,
-    ),
-    addOptionalChart(() => createReadAmplificationChart(markedForAmplification), READ_CAPTION),
-    addOptionalChart(() => createEngineStatsChart(markedForThroughput), SAMPLED_CAPTION),
-    addOptionalChart(() => createCpuChart(markedForThroughput), PROCESS_CAPTION),
-    addOptionalChart(() => createDeviceIoChart(markedForThroughput), PROCESS_CAPTION),
   ];
   const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>
@@ -242,16 +221,6 @@ function formatSuccessRateCaption(set: ComparisonSet): string {
   const shown = "Percentage of the operations that finished in each interval without an error.";
   return `${shown}${describeEventLanes(set)}`;
 }
-
-const WRITTEN_CAPTION =
-  "Bytes written to files per user byte written in each interval, by purpose.";
-
-const READ_CAPTION =
-  "Read: bytes read from files per user byte read in each interval. Space: size on disk " +
-  "divided by the size of the keys and values.";
-
-const PROCESS_CAPTION =
-  "Covers the whole process (store and harness), or the processes of all nodes.";
 
 const SAMPLED_CAPTION =
   "Statistics reported by each engine at the start, at the end and about once a second in between.";
