@@ -31,7 +31,7 @@ export const PALETTE: readonly Colour[] = [
 ];
 
 /**
- * Colours of events by kind; others use UNKNOWN_EVENT. Kinds also differ in shape and have their
+ * Colours of events by kind; others are grey. Kinds also differ in shape and have their
  * own lanes, so nothing depends on colour alone.
  */
 export const EVENT_COLOURS: Readonly<Record<string, Colour>> = {
@@ -43,6 +43,3 @@ export const EVENT_COLOURS: Readonly<Record<string, Colour>> = {
   fault: { light: "#1c2126", dark: "#e4e8ec" },
   "node-away": { light: "#8a2f6b", dark: "#e08ac0" },
 };
-
-/** The colour of event kinds that only third-party engines report. */
-export const UNKNOWN_EVENT: Colour = { light: "#59626c", dark: "#9aa4af" };

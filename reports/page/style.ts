@@ -8,7 +8,7 @@
 //  - `td.t` is a text cell, and `th.n` is the header of a numeric column.
 
 import { LEADERBOARD_STYLE } from "./overview/style.ts";
-import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
+import { PALETTE } from "./palette.ts";
 
 /**
  * Returns the CSS. The classes `c0`, `c1`, ... fill an element with a store's palette colour, and
@@ -19,11 +19,7 @@ export function buildStyleSheet(): string {
     const colour = `light-dark(${light},${dark})`;
     return `.c${i}{background:${colour}}.s${i}{color:${colour}}`;
   });
-  const kinds = Object.entries({ ...EVENT_COLOURS, unknown: UNKNOWN_EVENT }).map(
-    ([kind, { light, dark }]) => `.k-${kind}{color:light-dark(${light},${dark})}`,
-  );
-  const colours = [...slots, ...kinds].join("\n");
-  return `${BASE}\n${TABLES}\n${LEADERBOARD_STYLE}\n${CHARTS}\n${colours}\n${PRINT}`;
+  return `${BASE}\n${TABLES}\n${LEADERBOARD_STYLE}\n${CHARTS}\n${slots.join("\n")}\n${PRINT}`;
 }
 
 const BASE = `
@@ -343,14 +339,9 @@ table.quorums tr.recommended > * {
 figcaption { color: var(--muted); font-size: 12.5px; margin-top: 4px; }
 details.figures { font-size: 12.5px; margin-top: 4px; }
 details.figures summary { color: var(--accent); cursor: pointer; }
-.events { min-width: 0; }
-.event-kinds {
+.colour-legend {
   list-style: none; display: flex; flex-wrap: wrap; gap: 2px 18px; margin: 6px 0 0; padding: 0;
   font-size: 13px;
-}
-svg.kind {
-  width: 12px; height: 12px; margin-right: 6px; vertical-align: -1px;
-  fill: currentColor; stroke: currentColor; stroke-width: 1.5;
 }
 details.figures .scroll { max-height: 360px; overflow: auto; }
 `;
@@ -383,6 +374,6 @@ const PRINT = `
   .canvas canvas { max-width: 100%; }
   .controls select { border: 0; appearance: none; padding: 0; background: none; }
   .controls label:has(input), .chart-head button { display: none; }
-  .swatch, .share, .kind, .verdict, .warnings { print-color-adjust: exact; }
+  .swatch, .share, .verdict, .warnings { print-color-adjust: exact; }
 }
 `;

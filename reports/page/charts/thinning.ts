@@ -20,8 +20,6 @@ export interface Detail {
   readonly pointsMax: number;
   /** Maximum number of event markers per run and kind of event. */
   readonly marksMax: number;
-  /** Maximum number of listed events per store. */
-  readonly listedMax: number;
   /**
    * Which charts each comparison set gets: all, the latency charts, or none. The interactive
    * comparison of two entries is always included.
@@ -30,11 +28,11 @@ export interface Detail {
 }
 
 const DETAILS: readonly Detail[] = [
-  { everyRun: true, pointsMax: 2000, marksMax: 120, listedMax: 200, charts: "all" },
-  { everyRun: false, pointsMax: 240, marksMax: 60, listedMax: 50, charts: "all" },
-  { everyRun: false, pointsMax: 60, marksMax: 20, listedMax: 0, charts: "all" },
-  { everyRun: false, pointsMax: 30, marksMax: 8, listedMax: 0, charts: "latency" },
-  { everyRun: false, pointsMax: 30, marksMax: 8, listedMax: 0, charts: "none" },
+  { everyRun: true, pointsMax: 2000, marksMax: 120, charts: "all" },
+  { everyRun: false, pointsMax: 240, marksMax: 60, charts: "all" },
+  { everyRun: false, pointsMax: 60, marksMax: 20, charts: "all" },
+  { everyRun: false, pointsMax: 30, marksMax: 8, charts: "latency" },
+  { everyRun: false, pointsMax: 30, marksMax: 8, charts: "none" },
 ];
 
 /** Budget for everything that grows with the results; Chart.js and the rest take 300 kB. */
@@ -45,15 +43,14 @@ export function chooseDetailLevel(sets: readonly ComparisonSet[]): Detail {
   return DETAILS.find((detail) => estimateBytes(sets, detail) <= BUDGET_BYTES) ?? DETAILS.at(-1)!;
 }
 
-/** Estimates the size in bytes of the charts over time and the event lists. */
+/** Estimates the size in bytes of the charts over time. */
 function estimateBytes(sets: readonly ComparisonSet[], detail: Detail): number {
   let bytes = 0;
   for (const { groups } of sets) {
     for (const group of groups) {
       const rows = detail.everyRun ? group.rows : [findMedianRun(group)];
       for (const row of rows) bytes += estimateRowBytes(row, detail);
-      const events = group.rows[0]!.events?.length ?? 0;
-      bytes += 150 * Math.min(events, detail.listedMax) + 5000;
+      bytes += 5000;
     }
     bytes += { all: 10_000, latency: 7000, none: 2000 }[detail.charts];
   }

@@ -153,7 +153,7 @@ export function renderColourLegend(entries: readonly (readonly [string, string])
   const items = entries.map(([colour, name]) => {
     return html`<li><span class="swatch ${colour}"></span>${name}</li>`;
   });
-  return html`<ul class="event-kinds">${items}</ul>`;
+  return html`<ul class="colour-legend">${items}</ul>`;
 }
 
 export function renderFlameGraph(spec: FlameSpec, legend: Markup, caption: string): Markup {

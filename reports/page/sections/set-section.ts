@@ -35,6 +35,7 @@ import type { Choice } from "../../model/choice.ts";
 import type { Latency, OperationResult, Row } from "../../model/result.ts";
 import { getKnownCacheBytes } from "../../stored/conditions.ts";
 import { listNotesOfKind } from "../../stored/rows.ts";
+import { sum } from "../../sum.ts";
 import { formatStoredChoice } from "../../text/choice/answer.ts";
 import { listChoiceReasons } from "../../text/choice/sentences.ts";
 import { isTooShort } from "../../text/core-scaling.ts";
@@ -66,7 +67,6 @@ import { html, type Markup, renderPanel, renderSubjectName } from "../html/marku
 import { renderProblemNote } from "../html/problem-note.ts";
 import { renderRange } from "../html/range.ts";
 import { renderTable } from "../html/table.ts";
-import { renderEventTables } from "./event-tables.ts";
 
 interface SetSection {
   readonly markup: Markup;
@@ -138,7 +138,7 @@ ${stack.map((chart) => addChart(...chart))}</div>`
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${renderOperationsTable(set, expectsErrors)}
 ${renderNotes(set)}
-<div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
+<div class="charts">${chartMarkup || undefined}</div>`;
   return { markup: renderSetPanel(set, body), charts };
 }
 
@@ -234,7 +234,9 @@ function describeEventLanes(set: ComparisonSet): string {
   const stalls = rows.some((row) => row.events?.some((event) => event.kind === "stall"));
   const shaded = stalls ? " Red shading: operations are waiting in a stall." : "";
   const legend = "Below the lines: the engines' background events, each from its start to its end.";
-  return ` ${legend}${shaded}${faults}`;
+  const dropped = sum(rows, (row) => row.eventsDropped ?? 0);
+  const missing = dropped === 0 ? "" : ` ${formatCount(dropped)} more events were dropped.`;
+  return ` ${legend}${missing}${shaded}${faults}`;
 }
 
 /** Names the failed runs, which have no line in the charts. */

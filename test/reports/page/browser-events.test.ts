@@ -2,7 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
-import { EVENT_COLOURS, UNKNOWN_EVENT } from "../../../reports/page/palette.ts";
+import { createChartTheme } from "../../../reports/page/page.ts";
+import { EVENT_COLOURS } from "../../../reports/page/palette.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
 import { expectDrawn, listDatasetColours, setUpReportPages } from "./browser-page.ts";
@@ -52,7 +53,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
     for (const id of ["set-1-throughput", "set-1-latency"]) {
       const drawn = listDatasetColours(canvases.filter((each) => each.id === id));
       expect(drawn).toEqual(expect.arrayContaining(known));
-      expect(drawn).toContain(UNKNOWN_EVENT[theme]);
+      expect(drawn).toContain(createChartTheme(theme).muted);
     }
     const lanes = await pages.page.evaluate(
       `Chart.getChart("set-1-throughput").scales.lanes.ticks.map((tick) => tick.label)`,
@@ -124,7 +125,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
     expect(lines.map((line) => line.split(":")[0])).toEqual(["lsm", "lmdb"]);
   });
 
-  test("a printed page shows events in light colours, and hides their table", async () => {
+  test("a printed page shows events in light colours", async () => {
     await pages.open([makeResultWithEvents()], "dark");
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const canvas = async () =>
@@ -134,8 +135,5 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
     for (const { pixels, colour } of (await canvas()).datasets) {
       expect(pixels, colour).toBeGreaterThan(20);
     }
-    const heading = pages.page.getByRole("heading", { name: "Background events of the engines" });
-    expect(await heading.isVisible()).toBe(true);
-    expect(await pages.page.getByText("Events as a table").isVisible()).toBe(false);
   });
 });

@@ -239,29 +239,11 @@ describe("the report", () => {
     expectNotContains(reportHtml([makeResult([old])]), "Resource usage");
   });
 
-  test("summarises the engines' events and lists each of them in a table", () => {
-    const events = [
-      { kind: "compaction", startMs: 0, endMs: 250, bytes: 1024, detail: "4 files into level 1" },
-      { kind: "compaction", startMs: 500, endMs: 1000, bytes: 1024 },
-      { kind: "stall", startMs: 10, endMs: 900, count: 40, busyMs: 20 },
-      { kind: "toString", startMs: 10 },
-    ];
-    const over = { events, eventsDropped: 3, elapsedNs: 2e9, warmup: { operations: 0, ms: 500 } };
+  test("says that its charts show the engines' events, and how many were dropped", () => {
+    const over = { events: [{ kind: "compaction", startMs: 0, endMs: 250 }], eventsDropped: 3 };
     const text = reportHtml([makeResult([makeRow({ over })])]);
-    const section = sliceBetween(text, "Background events of the engines");
-    const cells = [...section.matchAll(/<td[^>]*>(?:<svg[\s\S]*?<\/svg>)?([^<]*)</g)];
-    const values = cells.map((match) => match[1]!.replaceAll("\u202f", " "));
-    expect(values.slice(0, 18)).toEqual([
-      ...["compaction", "2", "750 ms", "30.0 %", "500 ms", "2.00 KiB"],
-      ...["stall", "40", "20.0 ms", "0.80 %", "–", "–"],
-      ...["toString", "1", "0 ns", "0 %", "–", "–"],
-    ]);
-    expectContains(section, "3 more events were dropped");
-    expectContains(section, "4 files into level 1");
-    expectContains(section, "<td>unfinished</td>");
-    expectContains(text, 'class="kind k-stall"');
-    expectContains(text, 'class="kind k-unknown"');
-    expectNotContains(reportHtml([makeResult([makeRow()])]), "Background events of the engines");
+    expectContains(text, "each from its start to its end. 3 more events were dropped.");
+    expectNotContains(reportHtml([makeResult([makeRow()])]), "Below the lines:");
   });
 
   test("shows hit and miss latency, filter statistics and levels where available", () => {

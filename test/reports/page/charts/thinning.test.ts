@@ -18,12 +18,11 @@ function buildSets(rows: readonly Row[]) {
 
 describe("reducing the detail of a large report", () => {
   // Without `everyRun`, only the median run of each store is kept. `pointsMax` limits the points
-  // per line, `marksMax` the event markers per run, and `listedMax` the listed events per store.
+  // per line, and `marksMax` the event markers per run.
   const detail: Detail = {
     everyRun: false,
     pointsMax: 2,
     marksMax: 1,
-    listedMax: 0,
     charts: "all",
   };
 

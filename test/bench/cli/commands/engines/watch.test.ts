@@ -284,7 +284,7 @@ describe("from the command line", () => {
     expect(csv[0]).toContain("kind,startMs,endMs,busyMs,count,bytes,detail");
     expect(csv).toHaveLength(1 + 10 + 1);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page.includes("Background events of the engines")).toBe(true);
+    expect(page.includes("background events, each from its start to its end")).toBe(true);
   });
 
   test("`ycsb` accepts -s and --watch together", async () => {
