@@ -108,14 +108,15 @@ export function renderOpening(
   const { cores } = results[0]!.environment;
   const ownAlerts = movesAlerts ? undefined : alerts;
   const quorumOptions = { grid: grid?.markup, levels, followsTimeline };
+  const quorumAnswer = hasQuorumAnswer
+    ? renderQuorumAnswer(candidates, results, verdicts, notes, quorumOptions)
+    : undefined;
   const answer = mixed
-    ? { markup: renderSameWorkloadSection(mixed, cores, ownAlerts), charts: [] }
-    : hasQuorumAnswer
-      ? renderQuorumAnswer(candidates, results, verdicts, notes, quorumOptions)
-      : renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, role);
+    ? renderSameWorkloadSection(mixed, cores, ownAlerts)
+    : (quorumAnswer?.markup ??
+      renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, role));
   const computed = renderComputedSection(all);
-  const main =
-    isMeasured || computed === undefined ? answer.markup : (!study && alerts) || undefined;
+  const main = isMeasured || computed === undefined ? answer : (!study && alerts) || undefined;
   const agreements = results.map(renderAgreement);
   const claims = renderClaimsSection(results);
   const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
@@ -127,7 +128,7 @@ export function renderOpening(
   return {
     markup: html`${ordered}
 ${computed}`,
-    charts: [variants, grid, answer, sweeps].flatMap((part) => part?.charts ?? []),
+    charts: [variants, grid, quorumAnswer, sweeps].flatMap((part) => part?.charts ?? []),
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };

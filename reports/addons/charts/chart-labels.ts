@@ -129,8 +129,6 @@ function labelBars(spec: BarChart, texts: readonly string[]): PaperChart {
   return {
     spec: { ...spec, bars },
     legend: isPredicted ? [{ text: "predicted", slot: -1, sample: "hollow diamond" }] : [],
-    // In the page, this chart relies on its heading to name the metric.
-    ...(spec.id === "answer-bars" && { xTitle: spec.title }),
   };
 }
 

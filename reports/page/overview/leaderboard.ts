@@ -99,8 +99,6 @@ export interface Leaderboard {
   /** Absent if every store failed. */
   readonly set: ComparisonSet | undefined;
   readonly rankedBy: "rate" | "p99";
-  /** The metric that ranks the stores. */
-  readonly metric: Metric;
   readonly includesCompactions: boolean;
   /** Best first; then the stores that are not ranked; then the harness. */
   readonly entries: readonly Entry[];
@@ -148,7 +146,6 @@ export function buildVerdictLeaderboard(verdict: SetVerdict, isDoubtful: boolean
     name: nameWorkload(set),
     set,
     rankedBy,
-    metric,
     includesCompactions: includesCompactions(metric, set.groups),
     entries: sorted.map((entry) => ({ ...entry, mark: markEntry(entry) })),
     lead,
@@ -220,7 +217,6 @@ export function buildChoiceLeaderboard(
     name: set === undefined ? { description: "", label: labelWorkload(title) } : nameWorkload(set),
     set,
     rankedBy,
-    metric: isOpen ? P99 : CHOICE_OPS_PER_SEC,
     includesCompactions:
       !isOpen &&
       entries.some(({ group }) => group?.rows.some(({ settled }) => settled)) &&

@@ -2,8 +2,7 @@
 // a leaderboard for each workload. A "choice" is the
 // engine recommendation that the `choose` or `start` command stored in the result.
 
-import { type ComparisonSet, computeSpread } from "../../analysis/groups.ts";
-import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import type { ComparisonSet } from "../../analysis/groups.ts";
 import { findDoubtfulLeads } from "../../analysis/verdict.ts";
 import type { Choice } from "../../model/choice.ts";
 import type { Result } from "../../model/result.ts";
@@ -21,10 +20,8 @@ import { buildTuningTable, listTuningReasons } from "../../text/choice/tunings.t
 import { splitSentences } from "../../text/layout/wrap.ts";
 import { labelWorkload } from "../../text/names/workload-names.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../../text/verdict-text.ts";
-import type { Bar, BarChart } from "../chart-spec.ts";
-import { renderChart } from "../charts/chart-markup.ts";
 import { renderDetail, renderHeadline } from "../html/headline.ts";
-import { html, type Markup, renderPanel } from "../html/markup.ts";
+import { html, type Markup } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 import {
   buildChoiceLeaderboard,
@@ -79,26 +76,24 @@ export function renderAnswerSection(
   verdicts: readonly StatedVerdict[],
   notes: readonly Note[],
   role: "headline" | "secondary" | "tables" = "headline",
-): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
+): Markup {
   const { sentences, details, reasons, boards: ranked } = composeAnswer(results, verdicts);
   const boards = role === "tables" ? ranked.map((board) => ({ ...board, remark: "" })) : ranked;
   const only = boards.length === 1 ? boards[0] : undefined;
-  const charts = only === undefined ? [] : createRankingChart(only);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
   const unnoted = details.filter((text) => notes.every((note) => note.text !== text));
   const tunings = results.length === 1 ? renderTunings(results[0]!) : undefined;
   const body = html`${renderLeaderboards(boards)}${renderLegend(boards)}
 ${tunings}${only && renderOtherMetrics(only)}${unnoted.map(renderDetail)}
-${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
-${charts.map(renderChartPanel)}`;
+${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}`;
   if (role !== "headline") {
     const verdict = role === "tables" ? undefined : renderDetail(sentences.join(" "));
-    return { markup: html`<section id="ranking">${verdict}${body}</section>`, charts };
+    return html`<section id="ranking">${verdict}${body}</section>`;
   }
   const [first = "", ...rest] = sentences;
   const beside = html`${renderDetail(rest.join(" "))}${renderAlerts(notes)}`;
   const headline = renderHeadline(first, listLeadTiles(boards), beside);
-  return { markup: html`<div class="verdict" id="verdict">${headline}${body}</div>`, charts };
+  return html`<div class="verdict" id="verdict">${headline}${body}</div>`;
 }
 
 function renderTunings({ choices = {} }: Result): Markup[] {
@@ -189,40 +184,4 @@ function selectComparableSets(verdicts: readonly StatedVerdict[]): readonly Stat
       ),
   );
   return shared.length > 0 ? shared : verdicts.slice(0, 1);
-}
-
-/** The bars of a leaderboard are HTML, so this chart exists to be saved, here or by `charts`. */
-function renderChartPanel(chart: BarChart): Markup {
-  const isRepeated = chart.bars.some(({ runs }) => runs > 1);
-  const caption = isRepeated ? "Whiskers show the lowest and the highest run." : "One run each.";
-  return renderPanel("answer-chart", "As a chart", "to save as SVG", renderChart(chart, caption));
-}
-
-/** Charts the ranking metric with its range over the runs; empty if no store has a value. */
-function createRankingChart(board: Leaderboard): BarChart[] {
-  const { entries, rankedBy, metric, includesCompactions } = board;
-  const rate = includesCompactions ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
-  const bars = entries.flatMap((entry): Bar[] => {
-    const { label, subject, group, problem, isHarness } = entry;
-    const value = entry[rankedBy]?.value;
-    if (value === undefined || isHarness) return [];
-    const spread = computeSpread(group?.rows.map(metric.read) ?? []);
-    const { min = value, max = value, count: runs = 1 } = spread ?? {};
-    const range = { low: Math.min(min, value), high: Math.max(max, value) };
-    return [
-      { label, slot: subject?.slot ?? -1, value, ...range, runs, ...(problem && { problem }) },
-    ];
-  });
-  if (bars.length === 0) return [];
-  return [
-    {
-      kind: "bars",
-      id: "answer-bars",
-      bars,
-      title: rankedBy === "p99" ? "Response time, p99" : rate.title,
-      y: rankedBy === "p99" ? "nanoseconds" : "rate",
-      // A figure has no title, so the axis carries this caveat.
-      axis: includesCompactions ? "compactions included" : "",
-    },
-  ];
 }

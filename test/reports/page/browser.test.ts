@@ -85,9 +85,9 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     const { page } = pages;
     const before = await page.evaluate(readCanvases);
     const saving = page.waitForEvent("download");
-    await page.click('[data-save="answer-bars"]');
+    await page.click('[data-save="set-1-bars"]');
     const saved = await saving;
-    expect(saved.suggestedFilename()).toBe("answer-bars.svg");
+    expect(saved.suggestedFilename()).toBe("set-1-bars.svg");
     const svg = fs.readFileSync(await saved.path(), "utf8");
     expect(svg).toMatch(/^<svg/);
     expect(svg).toMatch(/<text[^>]*>hashlog<\/text>/);
