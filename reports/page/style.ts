@@ -247,7 +247,6 @@ table.works tbody th[colspan] { color: var(--muted); }
 .external table.quorums tbody th { min-width: 12em; overflow-wrap: anywhere; }
 .external th > small { padding-left: 0; }
 .external .chart:only-child { grid-column: 1 / -1; }
-#method > .scroll > .settings { width: auto; min-width: 300px; }
 `;
 
 const CHARTS = `

@@ -1,118 +1,29 @@
-// Renders the methodology section: the settings that the user gave, the command, all settings, the
-// machine, and a glossary.
-
-import { computeSpread, formatValueSize } from "../../analysis/groups.ts";
 import {
   ABSENT,
   formatBytes,
   formatCommand,
   formatCount,
   formatDigits,
-  formatDuration,
   formatInstant,
   formatNanoseconds,
 } from "../../format.ts";
 import { listResumeTimes } from "../../model/published.ts";
-import type { Environment, Result, Row } from "../../model/result.ts";
-import { getConditionsKey, getKnownCacheBytes } from "../../stored/conditions.ts";
+import type { Result } from "../../model/result.ts";
 import { renderGlossary } from "../html/glossary.ts";
 import { html, type Markup, renderPanel } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 
 export function renderMethodSection(results: readonly Result[], labels: readonly string[]): Markup {
-  const given = results.map((result) => {
-    const settings = parseGivenSettings(result.command);
-    return usesSettingsFile(settings)
-      ? new Map([...settings, ...collectRunSettings(result.rows)])
-      : settings;
-  });
-  const hasGivenSettings = given.some((settings) => settings.size > 0);
-  const defaultsNote = given.some(usesSettingsFile)
-    ? 'All other settings come from the file or have their defaults; see "All settings" below.'
-    : `${hasGivenSettings ? "All other settings" : "All settings"} had their default values.`;
   const renderGrid = (tables: Markup | readonly Markup[]) =>
     html`<div class="settings-grid">${tables}</div>`;
   const all = renderGrid(renderConfigurationTables(results, labels));
-  const machine = renderGrid(renderEnvironmentTable(results, labels));
+  const environments = results.map(listEnvironmentSettings);
+  const machine = renderGrid(renderSettingsTable("Environment", environments, labels));
   return html`<section id="method"><h2>How it was measured</h2>
-${hasGivenSettings ? renderSettingsTable("Settings", given, labels) : undefined}
-<p class="legend-text">${defaultsNote}</p>
 ${renderCommands(results, labels)}
 ${renderPanel("settings", "All settings", "including defaults, named as in result.json", all)}
 ${renderPanel("environment", "Environment", "machine, OS and software versions", machine)}
 ${renderPanel("words", "Glossary", "the terms used on this page", renderGlossary())}</section>`;
-}
-
-/**
- * Flags that only control where the result is written and how progress is shown (`-s` is YCSB's
- * status flag).
- */
-const OUTPUT_FLAGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "verbose", "s"]);
-/** Flags that take no value, so a following argument is positional, such as a file. */
-const SWITCHES: ReadonlySet<string> = new Set([
-  ...["json", "live", "watch", "histories", "histogram", "db-bench", "load", "predict", "s", "t"],
-  "verbose",
-]);
-
-/** Extracts the settings from a command line: `--scan-length 10` becomes "scan length: 10". */
-function parseGivenSettings([, commandName = "", ...args]: readonly string[]): Settings {
-  const settings = new Map<string, string>();
-  const add = (flag: string, value: string) => {
-    if (OUTPUT_FLAGS.has(flag)) return;
-    const name = flag.replaceAll("-", " ");
-    settings.set(name, settings.has(name) ? `${settings.get(name)}, ${value}` : value);
-  };
-  const parse = (arg: string) => /^--?([a-zA-Z][\w-]*)(?:=(.*))?$/s.exec(arg);
-  for (let i = 0; i < args.length; i++) {
-    const [, flag, inlineValue] = parse(args[i]!) ?? [];
-    const next = args[i + 1];
-    if (flag === undefined) add(commandName, args[i]!);
-    else if (inlineValue !== undefined) add(flag, inlineValue);
-    else if (SWITCHES.has(flag) || next === undefined || parse(next)) add(flag, "yes");
-    else {
-      add(flag, next);
-      i++;
-    }
-  }
-  return settings;
-}
-
-/** Returns whether the command read settings from a file, which the report does not include. */
-function usesSettingsFile(given: Settings): boolean {
-  // `run` and `choose` take a file as their argument, and `-P` names a YCSB properties file.
-  return ["run", "choose", "P"].some((name) => given.has(name));
-}
-
-const RUN_SETTINGS: Readonly<Record<string, (row: Row, same: Row[]) => string | undefined>> = {
-  workload: ({ benchmark }) => benchmark,
-  records: ({ records }) => formatCount(records),
-  value: (_, same) => formatValueSize(same),
-  durability: ({ durability }) => durability,
-  cache: (row) =>
-    getKnownCacheBytes(row) === undefined ? undefined : formatBytes(getKnownCacheBytes(row)),
-  memory: ({ memoryBytes }) => (memoryBytes === undefined ? undefined : formatBytes(memoryBytes)),
-  clients: ({ concurrency }) => formatCount(concurrency),
-  load: ({ loop }) => `${loop.kind} loop`,
-};
-
-/**
- * Returns the main settings of the runs, named as in an experiment file. A setting that varies
- * between runs lists all of its values.
- */
-function collectRunSettings(rows: readonly Row[]): Settings {
-  if (rows.length === 0) return new Map();
-  const sets = [...Map.groupBy(rows, getConditionsKey).values()];
-  const settings = new Map(
-    Object.entries(RUN_SETTINGS).flatMap(([name, read]) => {
-      const values = [...new Set(sets.flatMap((same) => read(same[0]!, same) ?? []))];
-      return values.length === 0 ? [] : [[name, values.join(", ")] as const];
-    }),
-  );
-  const measured = rows.filter(({ failure }) => failure === undefined);
-  const times = computeSpread(measured.map(({ elapsedNs }) => elapsedNs / 1e6));
-  if (times === undefined) return settings;
-  const bounds = new Set([times.min, times.max].map(formatDuration));
-  return settings.set("run duration", [...bounds].join(" to "));
 }
 
 function renderCommands(results: readonly Result[], labels: readonly string[]): Markup {
@@ -126,12 +37,6 @@ function renderCommands(results: readonly Result[], labels: readonly string[]): 
 
 /** Values of settings by name, in order. */
 type Settings = ReadonlyMap<string, string>;
-
-/** Renders the machine, operating system and software versions, with one column per result. */
-function renderEnvironmentTable(results: readonly Result[], labels: readonly string[]): Markup {
-  const columns = results.map((result) => listEnvironmentSettings(result));
-  return renderSettingsTable("Environment", columns, labels);
-}
 
 /**
  * Renders all settings of the results. A setting that is itself a group, such as the properties of
@@ -177,7 +82,7 @@ export function renderSettingsTable(
 }
 
 function listEnvironmentSettings(result: Result): Settings {
-  const environment: Environment = result.environment;
+  const { environment } = result;
   const { memoryLimitBytes } = environment;
   const git =
     environment.gitCommit === undefined
