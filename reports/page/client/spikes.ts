@@ -1,10 +1,8 @@
-// Draws the slowest operations of a profiled run over time, and leads to them from the charts of
-// latency over time.
+// Draws the slowest operations of a profiled run over time.
 
 import { formatDuration, formatNanoseconds } from "../../format.ts";
 import type { Spike, SpikeSpec } from "../explanation/explanation-spec.ts";
 import { appendElement, formatShare, readEmbeddedData } from "./elements.ts";
-import { Chart } from "./page.ts";
 
 function drawSpikeAxes(plot: HTMLElement, highestNs: number, endMs: number): void {
   for (const share of [0, 0.5, 1]) {
@@ -75,22 +73,4 @@ function drawSpikes(host: Element): void {
   });
 }
 
-/** A click in the plot area follows the link of the store whose line is nearest. */
-function wireLatencyChart(note: Element): void {
-  const canvas = note.closest("figure")!.querySelector("canvas")!;
-  const links = [...note.querySelectorAll("a")];
-  // A label begins with the name of its store, and one name may begin with another.
-  links.sort((a, b) => b.dataset.store!.length - a.dataset.store!.length);
-  canvas.addEventListener("click", (event) => {
-    const chart = Chart.getChart(canvas);
-    if (!chart?.isPointInArea({ x: event.offsetX, y: event.offsetY })) return;
-    const [point] = chart.getElementsAtEventForMode(event, "nearest", { intersect: false }, false);
-    // A tap shows the tooltip, which following the link would take away.
-    if (point === undefined || event.pointerType === "touch") return;
-    const label = chart.data.datasets[point.datasetIndex]!.label ?? "";
-    links.find(({ dataset }) => label.startsWith(dataset.store!))?.click();
-  });
-}
-
 for (const host of document.querySelectorAll(".spikes")) drawSpikes(host);
-for (const note of document.querySelectorAll(".explained")) wireLatencyChart(note);

@@ -149,12 +149,11 @@ function renderExplanationLinks(
   const links = groups
     .flatMap(({ subject: { name }, rows }) => {
       const id = rows.map((row) => panelIds.get(row)).find((each) => each !== undefined);
-      return id === undefined ? [] : html`<a href="#${id}" data-store="${name}">${name}</a>`;
+      return id === undefined ? [] : html`<a href="#${id}">${name}</a>`;
     })
     .map((link, i) => (i === 0 ? link : html`, ${link}`));
   if (links.length === 0) return undefined;
-  return html`<p class="explained">For the causes of spikes in an extra, profiled run, click a line
-or choose a store: ${links}.</p>`;
+  return html`<p>For the causes of spikes in an extra, profiled run, see ${links}.</p>`;
 }
 
 function renderSetPanel(set: ComparisonSet, body: Markup): Markup {

@@ -136,9 +136,9 @@ describe.skipIf(!executable)("explanations in a browser (needs Chromium)", () =>
     expect((await listTexts(".spikes tr:has(.cause-core)"))[0]).toContain("not measured");
   });
 
-  test("a click on the latency chart leads to the explanation", async () => {
+  test("a link below the latency chart leads to the explanation", async () => {
     await pages.open([makeExplained(makeProfile())]);
-    await pages.page.locator("#set-1-latency").click();
+    await pages.page.locator("#set-1-latency-text a").click();
     expect(await pages.page.evaluate("location.hash")).toBe("#explanation-1");
   });
 
