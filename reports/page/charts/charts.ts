@@ -8,7 +8,6 @@
 import { type ComparisonSet, type Group, measuresHarness } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
 import {
-  type LatencyClock,
   listHistogramOperations,
   mergeOperationHistograms,
 } from "../../analysis/metrics/latencies.ts";
@@ -146,19 +145,15 @@ function createPercentileSeries(
   const response = mergeOperationHistograms(group.rows, "response", operation);
   const service = mergeOperationHistograms(group.rows, "service", operation);
   const hasBothClocks = response !== undefined && service !== undefined;
-  const lines: ChartSeries[] = [];
-  const add = (histogram: Histogram | undefined, clock: LatencyClock) => {
-    if (histogram === undefined || histogram.totalCount === 0) return;
-    lines.push({
+  return Object.entries({ response, service }).flatMap(([clock, histogram]) => {
+    if (histogram === undefined || histogram.totalCount === 0) return [];
+    return {
       label: hasBothClocks ? `${group.subject.name}, ${clock}` : group.subject.name,
       slot: group.subject.slot,
       dash: hasBothClocks && clock === "service" ? "dashed" : "solid",
       points: computePercentilePoints(histogram, floorNs, density),
-    });
-  };
-  add(response, "response");
-  add(service, "service");
-  return lines;
+    };
+  });
 }
 
 /**

@@ -83,7 +83,7 @@ function createCountChart(set: ComparisonSet, name: RecoveryCount, id: string, t
   const points = (row: Row) => {
     const samples = measuresCount(row, name) ? row.recovery!.samples : [];
     const pairs = samples.map((sample) => [roundForChart(sample.atMs / 1000), sample[name]]);
-    return { points: pairs.flat(), errorsAt: [] };
+    return { points: pairs.flat() };
   };
   // The latency chart has the events of the engines.
   const groups = set.groups.map((group) => {
@@ -95,11 +95,8 @@ function createCountChart(set: ComparisonSet, name: RecoveryCount, id: string, t
       id,
       title: `${title} over time`,
       y: "count",
-      yLog: false,
       metrics: [{ name: title, dash: "solid", points }],
-      offered: false,
-      events: true,
-      outages: name === "pendingHints",
+      hasOutages: name === "pendingHints",
     },
   );
 }

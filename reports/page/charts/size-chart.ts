@@ -28,10 +28,7 @@ export function createSizeChart(set: ComparisonSet): LineChart | undefined {
       id: "sampled",
       title: "Disk usage, memory and compaction debt over time",
       y: "bytes",
-      yLog: false,
       metrics: metrics.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),
-      offered: false,
-      events: true,
     },
   );
 }
@@ -51,5 +48,5 @@ function getSamplePoints(row: Row, field: string, offset = 0): Points {
     const shown = offset === 0 ? value : Math.max(0, value - offset);
     points.push(roundForChart(atMs / 1000), roundForChart(shown));
   }
-  return { points, errorsAt: [] };
+  return { points };
 }

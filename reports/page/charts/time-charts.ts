@@ -7,7 +7,6 @@ import {
   type ComparisonSet,
   findMedianRun,
   type Group,
-  measuresHarness,
   type Subject,
 } from "../../analysis/groups.ts";
 import {
@@ -15,7 +14,6 @@ import {
   formatIntervalName,
   getRowClock,
   isAllFailed,
-  type LatencyClock,
   mergeEncoded,
 } from "../../analysis/metrics/latencies.ts";
 import { classifyOutage, measuresDetection } from "../../analysis/quorum/recovery.ts";
@@ -47,12 +45,10 @@ export function createThroughputChart(set: ComparisonSet): LineChart | undefined
       id: "throughput",
       title: "Throughput over time",
       y: "rate",
-      yLog: false,
       metrics: [
         { name: "ops/s", dash: "solid", points: (row) => computeIntervalPoints(row, read) },
       ],
-      offered: true,
-      events: true,
+      hasOfferedLoad: true,
     },
   );
 }
@@ -71,10 +67,7 @@ export function createSuccessRateChart(set: ComparisonSet): LineChart | undefine
     id: "answered",
     title: "Success rate over time",
     y: "percent",
-    yLog: false,
     metrics: [{ name: "succeeded", dash: "solid", points: (row) => computePoints(row, read) }],
-    offered: false,
-    events: true,
   });
 }
 
@@ -93,15 +86,12 @@ export function createLatencyChart(set: ComparisonSet, floorNs: number): LineCha
     id: "latency",
     title: "Latency over time",
     y: "nanoseconds",
-    yLog: true,
     metrics: [
       createLatencyMetric("p99", "solid", (latency) => latency.p99),
       createLatencyMetric("p50", "dotted", (latency) => latency.p50),
       createLatencyMetric("max", "dashed", (latency) => latency.max),
     ],
-    offered: false,
-    events: true,
-    outages: true,
+    hasOutages: true,
   });
 }
 
@@ -111,7 +101,7 @@ export function createLatencyChart(set: ComparisonSet, floorNs: number): LineCha
  */
 export interface Points {
   readonly points: number[];
-  readonly errorsAt: number[];
+  readonly errorsAt?: number[];
 }
 
 interface TimeMetric {
@@ -125,17 +115,15 @@ export interface TimeChartPlan {
   readonly id: string;
   readonly title: string;
   readonly y: LineChart["y"];
-  readonly yLog: boolean;
   /** The metrics to plot, each as one line per store. */
   readonly metrics: readonly TimeMetric[];
-  /** Whether to draw the offered rate of an open loop as well. */
-  readonly offered: boolean;
-  /** Whether to draw events under the lines. */
-  readonly events: boolean;
+  /** Whether to draw the offered rate of an open loop as well; the default is false. */
+  readonly hasOfferedLoad?: boolean;
   /** Whether the events include the steps of each store's outages; the default is false. */
-  readonly outages?: boolean;
+  readonly hasOutages?: boolean;
 }
 
+/** Latencies get a logarithmic axis. Returns undefined if no row has a point. */
 export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | undefined {
   const series: ChartSeries[] = [];
   // Indices of the series of each row, one per metric; -1 when there is nothing to draw.
@@ -155,7 +143,7 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
   const runChoice = runs.length > 1 ? createRunChoice(runs) : undefined;
   const metricChoice = plan.metrics.length > 1 ? createMetricChoice(plan, set) : undefined;
   const choices = [runChoice, metricChoice].filter((choice) => choice !== undefined);
-  const offered = plan.offered ? createOfferedLoadSeries(set, series) : undefined;
+  const offered = plan.hasOfferedLoad ? createOfferedLoadSeries(set, series) : undefined;
   const extra = offered === undefined ? [] : [series.push(offered) - 1];
   const views: Record<string, number[]> = {};
   const rowsOfView = new Map<string, Row[]>();
@@ -168,10 +156,10 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
       rowsOfView.set(key.join(","), rows);
     }
   }
-  const { id, title, y, yLog } = plan;
-  const lanes = plan.events ? createEventLanes(set, rowsOfView, plan.outages) : undefined;
-  const chart = { id: `${set.id}-${id}`, title, y, yLog, choices, series, views };
-  return { kind: "time", ...chart, ...(lanes === undefined ? {} : { lanes: lanes }) };
+  const { id, title, y } = plan;
+  const lanes = createEventLanes(set, rowsOfView, plan.hasOutages);
+  const chart = { id: `${set.id}-${id}`, title, y, choices, series, views };
+  return { kind: "time", ...chart, yLog: y === "nanoseconds", ...(lanes && { lanes }) };
 }
 
 /** Creates the select box for the run to show. */
@@ -202,7 +190,7 @@ function createTimeSeries(
   metric: TimeMetric,
   named: boolean,
 ): ChartSeries | undefined {
-  const { points, errorsAt } = metric.points(row);
+  const { points, errorsAt = [] } = metric.points(row);
   if (points.length === 0) return undefined;
   const warmup = row.intervals.filter((interval) => interval.warmup);
   const warmupEnd = Math.max(0, ...warmup.map(getEndSeconds));
@@ -221,7 +209,7 @@ export function computeIntervalPoints(
   row: Row,
   read: (interval: Interval) => number | undefined,
 ): Points {
-  return isAllFailed(row) ? { points: [], errorsAt: [] } : computePoints(row, read);
+  return isAllFailed(row) ? { points: [] } : computePoints(row, read);
 }
 
 /** Each point is placed at the end of its interval. */
@@ -293,11 +281,6 @@ export function listFailedRuns(set: ComparisonSet): string[] {
   });
 }
 
-/** Returns whether the latencies over time are response times or service times, for the caption. */
-export function getLatencyClock(set: ComparisonSet): LatencyClock {
-  return getRowClock(set.groups[0]!.rows[0]!);
-}
-
 /** The lane kind of all faults, so that they have the same colour and shape. */
 const FAULT = "fault";
 /** Maximum number of markers in a lane, which is about 500 pixels long. */
@@ -323,7 +306,7 @@ function createEventLanes(
     for (const row of group.rows) {
       const outages = hasOutages ? createOutageLanes(row, group.subject) : [];
       // The lane of the outages already shows when nodes were away.
-      const events = createStoreLanes(row, group.subject.name).filter(({ kind }) => {
+      const events = createLanes(row, row.events ?? [], group.subject.name).filter(({ kind }) => {
         return outages.length === 0 || kind !== "node-away";
       });
       const lanes = [...outages, ...events].map((lane) => list.push(lane) - 1);
@@ -344,10 +327,6 @@ function createFaultLanes(row: Row): Lane[] {
     return { kind, startMs: atMs, ...end, detail: of.join(", ") };
   });
   return createLanes(row, events, "fault:").map((lane) => ({ ...lane, kind: FAULT }));
-}
-
-function createStoreLanes(row: Row, store: string): Lane[] {
-  return createLanes(row, row.events ?? [], store);
 }
 
 /** Returns one lane with a mark for each step of the row's outages, or none without outages. */
@@ -433,9 +412,7 @@ interface Columns {
  * Returns undefined if no store has histograms for at least two intervals.
  */
 export function createHeatChart(set: ComparisonSet, floorNs: number): HeatChart | undefined {
-  const found = set.groups
-    .filter(({ subject }) => !measuresHarness(subject) || set.groups.length === 1)
-    .flatMap((group) => buildColumns(group, floorNs));
+  const found = listStoreGroups(set).flatMap((group) => buildColumns(group, floorNs));
   if (found.length === 0) return undefined;
   const bands = found.flatMap(({ columns }) => columns.flatMap((column) => [...column.keys()]));
   const firstBand = bands.reduce((a, b) => Math.min(a, b));
@@ -462,15 +439,11 @@ function buildColumns(group: Group, floorNs: number): Columns[] {
   const columns: Bands[] = [];
   for (let i = 0; i < intervals.length; i += step) {
     const merged = intervals.slice(i, i + step);
-    edges.push(getRightEdgeSeconds(merged.at(-1)!));
+    edges.push(getEndSeconds(merged.at(-1)!));
     columns.push(countByBand(row, merged, floorNs));
   }
-  const warmup = intervals.filter((each) => each.warmup).map(getRightEdgeSeconds);
+  const warmup = intervals.filter((each) => each.warmup).map(getEndSeconds);
   return [{ name: group.subject.name, edges, columns, warmupEnd: Math.max(0, ...warmup) }];
-}
-
-function getRightEdgeSeconds({ startMs, durationMs }: Interval): number {
-  return (startMs + durationMs) / 1000;
 }
 
 function getHistograms(row: Row, interval: Interval): Interval["serviceHistograms"] {

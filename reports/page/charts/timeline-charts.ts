@@ -20,25 +20,25 @@ const SLIVER_MS = 50;
 /** A result whose intervals do not count stale reads gets no chart of them. */
 export function createTimelineCharts(set: ComparisonSet, floorNs: number): LineChart[] {
   const create = (
-    plan: Pick<TimeChartPlan, "id" | "title" | "y" | "yLog">,
+    plan: Pick<TimeChartPlan, "id" | "title" | "y">,
     yTitle: string,
     read: (interval: Interval) => number | undefined,
   ) => {
-    const points = (row: Row) => ({ ...computeIntervalPoints(row, read), errorsAt: [] });
+    const points = (row: Row) => ({ points: computeIntervalPoints(row, read).points });
     const metrics = [{ name: yTitle, dash: "solid", points }] as const;
-    const chart = createTimeChart(set, { ...plan, metrics, offered: false, events: false });
+    const chart = createTimeChart(set, { ...plan, metrics });
     return chart && { ...chart, yTitle };
   };
   const groups = set.groups.map((group) => ({ ...group, rows: group.rows.map(omitLastSliver) }));
   // A simulation without a cost profile has no throughput.
   const rate = createThroughputChart({ ...set, groups }) ?? createSuccessRateChart(set);
   const p99 = create(
-    { id: "p99", title: "p99 over time", y: "nanoseconds", yLog: true },
+    { id: "p99", title: "p99 over time", y: "nanoseconds" },
     "p99 latency",
     ({ latencyNs }) => latencyNs && Math.max(floorNs, latencyNs.p99),
   );
   const stale = create(
-    { id: "stale", title: "Stale reads over time", y: "percent", yLog: false },
+    { id: "stale", title: "Stale reads over time", y: "percent" },
     "stale reads, % of checked reads",
     ({ checkedReads, staleReads = 0 }) => checkedReads && (100 * staleReads) / checkedReads,
   );

@@ -59,7 +59,6 @@ import {
   createLatencyChart,
   createSuccessRateChart,
   createThroughputChart,
-  getLatencyClock,
   listFailedRuns,
 } from "../charts/time-charts.ts";
 import { renderDriverShare } from "../html/driver-share-markup.ts";
@@ -203,7 +202,7 @@ function formatThroughputCaption(set: ComparisonSet): string {
 }
 
 function formatLatencyCaption(set: ComparisonSet): string {
-  const clock = getLatencyClock(set) === "response" ? "Response" : "Service";
+  const clock = set.open ? "Response" : "Service";
   const shown = "time of the operations that finished in each interval. Shaded: the warm-up.";
   return `${clock} ${shown}${describeEventLanes(set)}${describeFailedRuns(set)}`;
 }
