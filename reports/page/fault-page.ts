@@ -16,7 +16,7 @@ import {
   formatFaultCell,
   listFaultNotes,
 } from "../text/fault-text.ts";
-import { html, type Markup } from "./html/markup.ts";
+import { html, type Markup, renderList } from "./html/markup.ts";
 import { renderTable } from "./html/table.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 
@@ -26,17 +26,12 @@ that was being written when the process ended, where no engine can distinguish d
 unfinished write. All other columns should be 0: they count wrong results, crashes and hangs.</p>`;
 
 export function renderFaultPage(result: FaultResult): string {
-  const { title, startedAt, rows, skipped, environment, seed } = result;
+  const { title, startedAt, rows, environment, seed } = result;
   const meta = `${formatInstant(startedAt)} · ${environment.platform} · seed ${seed}`;
-  const noteItems = [
-    ...listFaultNotes(rows),
-    ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
-  ].map((text) => html`<li>${text}</li>`);
-  const noteList = noteItems.length === 0 ? undefined : html`<ul>${noteItems}</ul>`;
   const body = html`<main>${renderPageHeader(title, meta)}
 <section id="answer"><h2>Which engines detect corruption</h2>
 <p class="answer">${describeFaultVerdict(rows)}</p>
-${renderSummaryTable(rows)}${OUTCOMES_LEGEND}${noteList}</section>
+${renderSummaryTable(rows)}${OUTCOMES_LEGEND}${renderList(listFaultNotes(result))}</section>
 ${FAULT_NAMES.map((fault) => renderFaultSection(fault, rows))}</main>`;
   return renderHtmlPage(title, body, []);
 }
@@ -73,9 +68,9 @@ function renderFaultSection(fault: (typeof FAULT_NAMES)[number], all: readonly F
   });
   const examples = rows.flatMap(({ engine, example }) => {
     if (example === undefined) return [];
-    return [html`<li>${engine}: ${example.what}<br><code>${example.command}</code></li>`];
+    return html`${engine}: ${example.what}<br><code>${example.command}</code>`;
   });
   return html`<section><h2>${fault}</h2><p>${what} Risk if mishandled: ${meaning}</p>
 ${renderTable({ class: "quorums", head, rows: lines })}
-${examples.length === 0 ? undefined : html`<ul>${examples}</ul>`}</section>`;
+${renderList(examples)}</section>`;
 }

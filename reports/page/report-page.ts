@@ -36,7 +36,7 @@ import type { ChartSpec } from "./chart-spec.ts";
 import { createMetricBarChart } from "./charts/charts.ts";
 import { chooseDetailLevel, type Detail, describeOmittedDetail } from "./charts/thinning.ts";
 import { renderExplanationSection } from "./explanation/explanation-section.ts";
-import { html, type Markup, renderPanel } from "./html/markup.ts";
+import { html, type Markup, renderList, renderPanel } from "./html/markup.ts";
 import { type ComparedResults, renderOpening } from "./opening.ts";
 import { renderHtmlPage, renderPageHeader } from "./page.ts";
 import { renderAgeingSection } from "./sections/ageing-section.ts";
@@ -256,20 +256,17 @@ function renderHeader(title: string, results: readonly Result[], notes: readonly
 function renderConsistencyChecks(results: readonly Result[]): Markup | undefined {
   const checks = results.flatMap(summariseConsistency);
   if (checks.length === 0) return undefined;
-  const renderList = (entries: readonly ConsistencySummary[]) => {
-    const items = entries.map(({ name, text, example }) => {
-      const lines = example.length > 0 ? html`<pre>${example.join("\n")}</pre>` : undefined;
-      return html`<li><b>${name}.</b> ${text}${lines}</li>`;
-    });
-    return items.length === 0 ? undefined : html`<ul>${items}</ul>`;
+  const renderCheck = ({ name, text, example }: ConsistencySummary) => {
+    const lines = example.length > 0 ? html`<pre>${example.join("\n")}</pre>` : undefined;
+    return html`<b>${name}.</b> ${text}${lines}`;
   };
   const clean = checks.filter(({ isSound }) => isSound);
-  const runs = clean.length === 1 ? "1 run" : `${clean.length} runs`;
+  const runs = formatCountWithNoun(clean.length, "run");
   const summary = "no acknowledged write was lost, and no read was stale";
-  const cleanPanel =
-    clean.length === 0 ? undefined : renderPanel("judged-sound", runs, summary, renderList(clean));
+  const cleanList = renderList(clean.map(renderCheck));
+  const cleanPanel = cleanList && renderPanel("judged-sound", runs, summary, cleanList);
   return html`<section id="judged"><h2>Promised and observed consistency</h2>
-${renderList(checks.filter(({ isSound }) => !isSound))}
+${renderList(checks.filter(({ isSound }) => !isSound).map(renderCheck))}
 ${cleanPanel}</section>`;
 }
 

@@ -38,7 +38,8 @@ export function formatFaultCell(row: FaultRow, column: (typeof FAULT_COLUMNS)[nu
   return hasTotal ? `${count} of ${formatCount(row.possible)}` : count;
 }
 
-export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult): string {
+export function formatFaultResult(result: FaultResult): string {
+  const { rows, seed, partial } = result;
   const head = ["engine", "fault", ...FAULT_COLUMNS.map((name) => COLUMN_TITLES[name])];
   const tried = rows.filter(({ cases }) => cases > 0);
   const cells = tried.map((row) => {
@@ -51,8 +52,7 @@ export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult)
   });
   const notes = [
     ...(partial ? ["interrupted before all cases had run"] : []),
-    ...listFaultNotes(rows),
-    ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
+    ...listFaultNotes(result),
   ];
   const parts = [
     cells.length === 0 ? [] : formatPlainTable({ head, rows: cells }),
@@ -65,13 +65,14 @@ export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult)
 }
 
 /** Returns one line per distinct note, with the engines and faults that it applies to. */
-export function listFaultNotes(rows: readonly FaultRow[]): string[] {
+export function listFaultNotes({ rows, skipped }: FaultResult): string[] {
   const noted = rows.filter(({ note }) => note !== undefined);
-  return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, notedRows]) => {
+  const notes = [...Map.groupBy(noted, ({ note }) => note!)].map(([note, notedRows]) => {
     const joinUnique = (names: readonly string[]) => [...new Set(names)].join(", ");
     const engineNames = joinUnique(notedRows.map(({ engine }) => engine));
     return `${engineNames}: ${joinUnique(notedRows.map(({ fault }) => fault))}: ${note}`;
   });
+  return [...notes, ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`)];
 }
 
 export function describeFaultVerdict(rows: readonly FaultRow[]): string {

@@ -16,7 +16,7 @@ import {
   describeTail,
   describeUnmeasuredCauses,
 } from "../../text/explanation/tail-text.ts";
-import { html, type Markup, toScriptJson } from "../html/markup.ts";
+import { html, type Markup, renderList, toScriptJson } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
 import {
@@ -134,16 +134,12 @@ function renderEntry(
   const size = `${formatCount(operations)} operations in ${formatNanoseconds(elapsedNs)}`;
   const causes = tail ? [...describeTail(tail), ...describeUnmeasuredCauses(tail)] : [];
   const sentences = [...causes, ...describeQuorumWaits(quorumWaits)];
-  const renderList = (name: string, lines: readonly string[]) => {
-    const items = lines.map((line) => html`<li>${line}</li>`);
-    return items.length === 0 ? undefined : html`<ul class="${name}">${items}</ul>`;
-  };
   return html`<details class="panel" id="${id}"${isOpen ? html` open` : undefined}>
 <summary><h3>${label}</h3> <span>profiled run of ${size}</span></summary>
-${renderList("reasons", sentences)}${renderSpikes(explanation)}
+${renderList(sentences, "reasons")}${renderSpikes(explanation)}
 ${profile && [renderFunctions(profile), renderStacks(profile)]}
 ${profile && hasFiles ? renderProfileLinks(profile) : undefined}
-${renderList("notes", notes)}</details>`;
+${renderList(notes, "notes")}</details>`;
 }
 
 function renderSpikes({ tail, elapsedNs }: Explanation): Markup | undefined {

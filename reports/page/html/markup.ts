@@ -61,3 +61,10 @@ export function renderSubjectName(subject: Subject): Markup {
   const swatch = html`<span class="swatch c${subject.slot}"></span>`;
   return html`<span class="subject">${swatch}${subject.name}</span>`;
 }
+
+/** Renders a list, if it has any items. */
+export function renderList(items: readonly MarkupValue[], className?: string): Markup | undefined {
+  if (items.length === 0) return undefined;
+  const attribute = className && html` class="${className}"`;
+  return html`<ul${attribute}>${items.map((item) => html`<li>${item}</li>`)}</ul>`;
+}

@@ -10,7 +10,7 @@ import { buildAgeingTable } from "../../text/ageing/table.ts";
 import type { ChartProblem, ChartSeries, LineChart } from "../chart-spec.ts";
 import { renderChart } from "../charts/chart-markup.ts";
 import { renderDetail, renderHeadline } from "../html/headline.ts";
-import { html, type Markup } from "../html/markup.ts";
+import { html, type Markup, renderList } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 
 const CAPTIONS = new Map([
@@ -42,19 +42,14 @@ function renderStudy(study: AgeingStudy, id: string, alerts: Markup | undefined)
     return chart.series.length === 0 ? [] : [{ chart, markup: renderChart(chart, caption, false) }];
   });
   const table = buildAgeingTable(study);
-  const renderList = (lines: readonly string[]) => {
-    return lines.length === 0
-      ? undefined
-      : html`<ul class="reasons">${lines.map((line) => html`<li>${line}</li>`)}</ul>`;
-  };
   const beside = html`${renderDetail(study.conditionList.join(" · "))}${alerts}`;
   const markup = html`<div class="verdict ageing" id="${id}">${renderHeadline(headline, [], beside)}
 <h2 class="visually-hidden">Ageing</h2>
 ${drawn.map((each) => each.markup)}
 ${table && html`${renderTable(table)}<p class="legend-text">${table.legend}</p>`}
-${renderList(effects)}${renderDetail(scope.join(" "))}
+${renderList(effects, "reasons")}${renderDetail(scope.join(" "))}
 ${renderDetail(measures.length === 0 ? "" : MEASURES_TITLE)}
-${renderList(measures)}</div>`;
+${renderList(measures, "reasons")}</div>`;
   return { markup, charts: drawn.map(({ chart }) => chart) };
 }
 

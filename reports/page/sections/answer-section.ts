@@ -21,7 +21,7 @@ import { splitSentences } from "../../text/layout/wrap.ts";
 import { labelWorkload } from "../../text/names/workload-names.ts";
 import { formatOverallVerdict, type StatedVerdict } from "../../text/verdict-text.ts";
 import { renderDetail, renderHeadline } from "../html/headline.ts";
-import { html, type Markup } from "../html/markup.ts";
+import { html, type Markup, renderList } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 import {
   buildChoiceLeaderboard,
@@ -80,12 +80,11 @@ export function renderAnswerSection(
   const { sentences, details, reasons, boards: ranked } = composeAnswer(results, verdicts);
   const boards = role === "tables" ? ranked.map((board) => ({ ...board, remark: "" })) : ranked;
   const only = boards.length === 1 ? boards[0] : undefined;
-  const lines = reasons.map((line) => html`<li>${line}</li>`);
   const unnoted = details.filter((text) => notes.every((note) => note.text !== text));
   const tunings = results.length === 1 ? renderTunings(results[0]!) : undefined;
   const body = html`${renderLeaderboards(boards)}${renderLegend(boards)}
 ${tunings}${only && renderOtherMetrics(only)}${unnoted.map(renderDetail)}
-${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}`;
+${renderList(reasons, "reasons")}`;
   if (role !== "headline") {
     const verdict = role === "tables" ? undefined : renderDetail(sentences.join(" "));
     return html`<section id="ranking">${verdict}${body}</section>`;
@@ -102,8 +101,7 @@ function renderTunings({ choices = {} }: Result): Markup[] {
     const table = buildTuningTable(choice);
     const caption = all.length === 1 ? "Tuning" : `Tuning for ${labelWorkload(workload)}`;
     if (table === undefined) return [];
-    const lines = listTuningReasons(choice, all.length === 1).map((line) => html`<li>${line}</li>`);
-    const reasons = lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`;
+    const reasons = renderList(listTuningReasons(choice, all.length === 1), "reasons");
     return html`${renderTable({ ...table, caption })}${reasons}`;
   });
 }

@@ -9,7 +9,7 @@ import {
   TABLE_WRITE_AMPLIFICATION,
 } from "../../analysis/metrics/metrics.ts";
 import { ABSENT, formatDigits } from "../../format.ts";
-import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
+import { html, type Markup, renderList, renderPanel, renderSubjectName } from "../html/markup.ts";
 import { renderProblemNote } from "../html/problem-note.ts";
 import { renderTable } from "../html/table.ts";
 
@@ -61,9 +61,8 @@ export function renderModelTable(
     rows: bodies,
     textColumns: [0, 1],
   });
-  const list = notes.length === 0 ? undefined : html`<ul class="notes">${notes}</ul>`;
   const summary = "bytes written, space and false-positive reads, measured and expected";
-  return renderPanel(`${idPrefix}-model`, "Compaction cost model", summary, [table, list]);
+  return renderPanel(`${idPrefix}-model`, "Compaction cost model", summary, [table, notes]);
 }
 
 /** Formats the measured and expected values, or only the former if the model does not apply. */
@@ -83,12 +82,11 @@ function findInapplicableReason({ rows }: Group): string | undefined {
 }
 
 /** Renders one note for each reason why the model does not apply, naming the affected stores. */
-function renderReasons(groups: readonly Group[]): Markup[] {
+function renderReasons(groups: readonly Group[]): Markup | undefined {
   const byReason = Map.groupBy(groups, findInapplicableReason);
-  return [...byReason].flatMap(([reason, affected]) => {
+  const notes = [...byReason].flatMap(([reason, affected]) => {
     const names = [...new Set(affected.map(({ subject }) => subject.name))].join(", ");
-    return reason === undefined
-      ? []
-      : [html`<li><b>${names}</b>: the model does not apply: ${reason}</li>`];
+    return reason === undefined ? [] : html`<b>${names}</b>: the model does not apply: ${reason}`;
   });
+  return renderList(notes, "notes");
 }

@@ -62,7 +62,7 @@ import {
   listFailedRuns,
 } from "../charts/time-charts.ts";
 import { renderDriverShare } from "../html/driver-share-markup.ts";
-import { html, type Markup, renderPanel, renderSubjectName } from "../html/markup.ts";
+import { html, type Markup, renderList, renderPanel, renderSubjectName } from "../html/markup.ts";
 import { renderProblemNote } from "../html/problem-note.ts";
 import { renderRange } from "../html/range.ts";
 import { renderTable } from "../html/table.ts";
@@ -131,10 +131,9 @@ ${stack.map((chart) => addChart(...chart))}</div>`
     addOptionalChart(() => createSuccessRateChart(downsampled), formatSuccessRateCaption(set)),
     addOptionalChart(() => createSizeChart(markedForThroughput), SAMPLED_CAPTION),
   ];
-  const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>
 <p class="set-verdict">${choice ? formatStoredChoice(choice) : text}</p>
-${reasons && html`<ul class="reasons">${reasons}</ul>`}
+${choice && renderList(listChoiceReasons(choice), "reasons")}
 ${renderOperationsTable(set, expectsErrors)}
 ${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}</div>`;
@@ -261,30 +260,24 @@ function describeStoreCalls({ rows }: Group): string[] {
 
 /** Renders the notes and errors of the rows. A note that all stores share appears once. */
 function renderNotes(set: ComparisonSet): Markup | undefined {
-  const failed = listFailedRuns(set).map(
-    (name) =>
-      html`<li><b>${name}</b>: all operations failed, so there are no results to show or plot</li>`,
-  );
+  const failed = listFailedRuns(set).map((name) => {
+    return html`<b>${name}</b>: all operations failed, so there are no results to show or plot`;
+  });
   const byNote = new Map<string, string[]>();
   for (const group of set.groups) {
-    for (const note of new Set([
+    const notes = new Set([
       ...describeStoreCalls(group),
       // The other kinds are among the notes on the whole report.
       ...listNotesOfKind(group.rows, "description").map(({ text }) => text),
-    ])) {
-      byNote.getOrInsert(note, []).push(group.subject.name);
-    }
-    for (const sample of new Set(group.rows.flatMap((row) => row.errorSamples ?? []))) {
-      const note = `error: ${sample}`;
-      byNote.getOrInsert(note, []).push(group.subject.name);
-    }
+      ...group.rows.flatMap((row) => row.errorSamples ?? []).map((sample) => `error: ${sample}`),
+    ]);
+    for (const note of notes) byNote.getOrInsert(note, []).push(group.subject.name);
   }
-  if (byNote.size === 0 && failed.length === 0) return undefined;
   const items = [...byNote].map(([note, names]) => {
     const all = names.length === set.groups.length && names.length > 1;
-    return html`<li><b>${all ? "All" : names.join(", ")}</b>: ${note}</li>`;
+    return html`<b>${all ? "All" : names.join(", ")}</b>: ${note}`;
   });
-  return html`<ul class="notes">${failed}${items}</ul>`;
+  return renderList([...failed, ...items], "notes");
 }
 
 /**

@@ -9,7 +9,7 @@ import type { StatedVerdict } from "../../text/verdict-text.ts";
 import type { Bar, BarChart } from "../chart-spec.ts";
 import { renderChart } from "../charts/chart-markup.ts";
 import { renderDetail } from "../html/headline.ts";
-import { html, type Markup } from "../html/markup.ts";
+import { html, type Markup, renderList } from "../html/markup.ts";
 
 const VERDICT_LABELS = {
   better: "better",
@@ -35,8 +35,7 @@ export function renderVariantSection(
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
   const { families, basis } = composeVariantAnswer(study);
   const answers = families.map(({ headline, lines }) => {
-    const items = lines.map((line) => html`<li>${line}</li>`);
-    return html`<p class="answer">${headline}</p><ul class="effects">${items}</ul>`;
+    return html`<p class="answer">${headline}</p>${renderList(lines, "effects")}`;
   });
   const chart = createEffectsChart(study);
   const charts = chart.bars.length === 0 ? [] : [chart];
