@@ -194,7 +194,6 @@ th > small { display: block; padding-left: 17px; }
   grid-template-columns: repeat(auto-fit, minmax(min(440px, 100%), 1fr));
 }
 table.quorums thead th, table.quorums .subject { white-space: normal; }
-#compare td { white-space: normal; max-width: 34ch; }
 small.failed { white-space: normal; overflow-wrap: anywhere; min-width: 12em; }
 table.quorums tbody th { min-width: 7em; }
 table.quorums tbody th, table.overview tbody th {

@@ -11,6 +11,7 @@ import {
   ABSENT,
   formatBytes,
   formatCount,
+  formatCountWithNoun,
   formatDigits,
   formatDuration,
   formatNanoseconds,
@@ -69,12 +70,10 @@ export function renderEngineStatistics(
   idPrefix: string,
 ): Markup | undefined {
   const groups = sets.flatMap((set) => set.groups);
-  const hasStats = groups.some((group) =>
-    group.rows.some((row) => Object.keys(row.stats).length > 0),
-  );
-  if (!hasStats) return undefined;
-  const shown = ENGINE_STATISTICS.filter((statistic) =>
-    groups.some((group) => hasStatistic(group, statistic)),
+  const rows = groups.flatMap((group) => group.rows);
+  if (rows.every(({ stats }) => Object.keys(stats).length === 0)) return undefined;
+  const shown = ENGINE_STATISTICS.filter(({ read }) =>
+    rows.some((row) => read(row.stats) !== undefined),
   );
   const hasLevels = groups.some((group) => formatLevels(group) !== ABSENT);
   const buildRow = (group: Group) => [
@@ -98,10 +97,6 @@ export function renderEngineStatistics(
   return renderPanel(`${idPrefix}-figures`, "Engine statistics", summary, table);
 }
 
-function hasStatistic(group: Group, statistic: EngineStatistic): boolean {
-  return group.rows.some((row) => statistic.read(row.stats) !== undefined);
-}
-
 function formatStatistic(group: Group, statistic: EngineStatistic): string {
   const found = computeSpread(group.rows.map((row) => statistic.read(row.stats)));
   return found === undefined ? ABSENT : statistic.format(found.median);
@@ -113,12 +108,9 @@ function formatLevels(group: Group): string {
   if (!Array.isArray(levels)) return ABSENT;
   const texts = levels.flatMap((level: { files?: unknown; bytes?: unknown } | null, index) => {
     const files = toFiniteNumber(level?.files) ?? 0;
-    return files === 0
-      ? []
-      : [
-          `${index}: ${files} ${files === 1 ? "file" : "files"}, ` +
-            `${formatBytes(toFiniteNumber(level?.bytes))}`,
-        ];
+    if (files === 0) return [];
+    const size = formatBytes(toFiniteNumber(level?.bytes));
+    return `${index}: ${formatCountWithNoun(files, "file")}, ${size}`;
   });
   return texts.length === 0 ? ABSENT : texts.join(", ");
 }

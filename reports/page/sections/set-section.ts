@@ -14,7 +14,6 @@ import {
   countMeasuredOperations,
   getSettledRate,
   getTotalLatencies,
-  type Latencies,
   type LatencyClock,
   NOT_FOUND,
   SUCCESS_OUTCOMES,
@@ -343,9 +342,8 @@ function renderOperationsTable(set: ComparisonSet, expectsErrors: boolean): Mark
       rows: own.map((line, i) => buildLineRow(line, i === 0 ? own.length : 0, set, rate, time)),
     };
   });
-  const range = hasRange(set)
-    ? "median over the runs, with the min–max range below it"
-    : "one run each";
+  const range =
+    countRuns(set) > 1 ? "median over the runs, with the min–max range below it" : "one run each";
   const clock = set.open ? ["Latency type"] : [];
   const latencies = { text: `Latency, ${time.name}`, titles: LATENCY_COLUMNS.map(([, it]) => it) };
   const counts = [
@@ -368,10 +366,6 @@ function renderOperationsTable(set: ComparisonSet, expectsErrors: boolean): Mark
 
 function hasThreads(set: ComparisonSet): boolean {
   return set.groups.some(({ rows }) => rows[0]!.threads !== undefined);
-}
-
-function hasRange(set: ComparisonSet): boolean {
-  return set.groups.some((group) => group.rows.length > 1);
 }
 
 /** @param rowspan for the first line of a store, the number of its lines; otherwise 0 */
@@ -435,70 +429,43 @@ function chooseSharedUnit(values: readonly (number | undefined)[], units: readon
 }
 
 function buildGroupLines(group: Group, open: boolean): Line[] {
-  const clocks: readonly LatencyClock[] = open ? ["response", "service"] : ["service"];
-  const lines: Line[] = [];
-  const add = (
-    operation: string,
-    rows: readonly OperationLine[],
-    notFound: number,
-    errors: string,
-  ) => {
-    for (const clock of clocks) {
-      const latencies = rows.map((row) => row.latencies[clock]);
-      // In an open loop, service time gets a line only if it was recorded.
-      if (clock !== clocks[0] && latencies.every((latency) => latency === undefined)) continue;
-      lines.push({
-        group,
-        operation,
-        clock,
-        opsPerSec: computeSpread(rows.map((row) => row.opsPerSec)),
-        latencies,
-        count: computeSpread(rows.map((row) => row.count)),
-        notFound,
-        errors,
-      });
-    }
-  };
-  const errors = group.rows.reduce((sum, row) => sum + row.errors, 0);
+  const { rows } = group;
   // The overall line omits not-found reads: those within a read-modify-write would count twice.
-  add("all", group.rows.map(buildOverallLine), 0, formatCount(errors));
-  const names = new Set(group.rows.flatMap((row) => row.perOperation.map((o) => o.operation)));
-  for (const name of names) {
-    const found = group.rows.flatMap((row) =>
-      row.perOperation.filter((o) => o.operation === name).map((o) => ({ row, operation: o })),
-    );
-    const rows = found.map(({ row, operation }) => buildOperationLine(row, operation));
-    const operations = found.map(({ operation }) => operation);
-    add(name, rows, sumReturns(operations, NOT_FOUND), formatErrorCounts(operations));
-  }
-  return lines;
-}
-
-interface OperationLine {
-  readonly opsPerSec: number | undefined;
-  readonly count: number;
-  readonly latencies: Latencies;
-}
-
-function buildOverallLine(row: Row): OperationLine {
-  return {
-    opsPerSec: getShownRate(row),
-    count: countMeasuredOperations(row),
-    latencies: getTotalLatencies(row),
+  const overall = {
+    operation: "all",
+    opsPerSec: computeSpread(rows.map(getShownRate)),
+    count: computeSpread(rows.map(countMeasuredOperations)),
+    byRun: rows.map(getTotalLatencies),
+    notFound: 0,
+    errors: formatCount(sum(rows, ({ errors }) => errors)),
   };
-}
-
-function buildOperationLine(row: Row, operation: OperationResult): OperationLine {
-  const { service, response, count } = operation;
-  return {
-    opsPerSec: showsThroughput([row]) ? computeOperationRate(row, operation) : undefined,
-    count,
-    latencies: { ...(service && { service }), ...(response && { response }) },
-  };
+  const entries = rows.flatMap((row) => {
+    return row.perOperation.map((entry) => {
+      const opsPerSec = showsThroughput([row]) ? computeOperationRate(row, entry) : undefined;
+      return { ...entry, opsPerSec };
+    });
+  });
+  const operations = [...Map.groupBy(entries, ({ operation }) => operation)].map(([name, own]) => ({
+    operation: name,
+    opsPerSec: computeSpread(own.map(({ opsPerSec }) => opsPerSec)),
+    count: computeSpread(own.map(({ count }) => count)),
+    byRun: own,
+    notFound: sumReturns(own, NOT_FOUND),
+    errors: formatErrorCounts(own),
+  }));
+  const clocks: readonly LatencyClock[] = open ? ["response", "service"] : ["service"];
+  return [overall, ...operations].flatMap(({ byRun, ...line }) => {
+    return clocks.flatMap((clock) => {
+      const latencies = byRun.map((run) => run[clock]);
+      // In an open loop, service time gets a line only if it was recorded.
+      if (clock !== clocks[0] && latencies.every((latency) => latency === undefined)) return [];
+      return { ...line, group, clock, latencies };
+    });
+  });
 }
 
 function sumReturns(operations: readonly OperationResult[], outcome: string): number {
-  return operations.reduce((sum, { returns }) => sum + (returns[outcome] ?? 0), 0);
+  return sum(operations, ({ returns }) => returns[outcome] ?? 0);
 }
 
 /** Formats the errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
