@@ -304,26 +304,20 @@ function computeRangeCells(lines: readonly Line[]): Line {
 
 /** Formats events.csv: one line per event of each run. */
 export function formatEventsCsv(results: readonly Result[], labels: readonly string[]): string {
-  const getSetting = createSettingDescriber(results);
-  const lines: Line[] = [];
-  results.forEach((result, index) => {
-    for (const row of result.rows) {
-      lines.push(...buildEventLines(row, toRunCells(row, labels[index]!, getSetting)));
-    }
+  const lines = listRunLines(results, labels, ({ events = [] }) => {
+    return events.map((event) => ({
+      ...event,
+      count: event.count ?? 1,
+      busyMs: getEventBusyMs(event),
+    }));
   });
   return toCsv(lines, EVENT_COLUMNS);
 }
 
 /** Formats samples.csv: one line per sample of the engine's own statistics, for each run. */
 export function formatSamplesCsv(results: readonly Result[], labels: readonly string[]): string {
-  const getSetting = createSettingDescriber(results);
-  const lines: Line[] = [];
-  results.forEach((result, index) => {
-    for (const row of result.rows) {
-      const commonCells = toRunCells(row, labels[index]!, getSetting);
-      for (const { atMs, stats } of row.samples ?? [])
-        lines.push({ ...stats, ...commonCells, atMs });
-    }
+  const lines = listRunLines(results, labels, ({ samples = [] }) => {
+    return samples.map(({ atMs, stats }) => ({ ...stats, atMs }));
   });
   const statColumns = new Set(lines.flatMap((line) => Object.keys(line)));
   for (const name of SETTING_COLUMNS) statColumns.delete(name);
@@ -432,22 +426,21 @@ function buildOperationLines(row: Row, commonCells: Line): Line[] {
   }));
 }
 
-function buildEventLines(row: Row, commonCells: Line): Line[] {
-  return (row.events ?? []).map((event) => ({
-    ...commonCells,
-    kind: event.kind,
-    startMs: event.startMs,
-    endMs: event.endMs,
-    busyMs: getEventBusyMs(event),
-    count: event.count ?? 1,
-    bytes: event.bytes,
-    detail: event.detail,
-  }));
-}
-
-export function toRunCells(row: Row, label: string, getSetting: (row: Row) => Setting): Line {
-  const { engine, benchmark, run, durability, concurrency } = row;
-  return { result: label, engine, benchmark, run, durability, concurrency, ...getSetting(row) };
+/** Returns the lines of all runs, each with the cells of `RUN_COLUMNS` and `SETTING_COLUMNS`. */
+export function listRunLines(
+  results: readonly Result[],
+  labels: readonly string[],
+  buildLines: (row: Row) => Line[],
+): Line[] {
+  const getSetting = createSettingDescriber(results);
+  return results.flatMap(({ rows }, index) => {
+    return rows.flatMap((row) => {
+      const { engine, benchmark, run, durability, concurrency } = row;
+      const identity = { result: labels[index], engine, benchmark, run, durability, concurrency };
+      const setting = getSetting(row);
+      return buildLines(row).map((line) => ({ ...line, ...identity, ...setting }));
+    });
+  });
 }
 
 export function toCsv(lines: readonly Line[], columns: readonly string[]): string {

@@ -2,16 +2,15 @@
 
 import { countSucceeded, getRowClock } from "../analysis/metrics/latencies.ts";
 import type { Result, Row } from "../model/result.ts";
-import { createSettingDescriber } from "../stored/store-keys.ts";
 import { showsThroughput } from "../text/quorum/simulated-values.ts";
 import {
   type Line,
   listLatencyColumns,
+  listRunLines,
   RUN_COLUMNS,
   SETTING_COLUMNS,
   toCsv,
   toLatencyCells,
-  toRunCells,
 } from "./csv.ts";
 
 const INTERVAL_COLUMNS: readonly string[] = [
@@ -33,20 +32,13 @@ const INTERVAL_COLUMNS: readonly string[] = [
 
 /** Formats intervals.csv: one line per interval of each run. Warm-up intervals are flagged. */
 export function formatIntervalsCsv(results: readonly Result[], labels: readonly string[]): string {
-  const getSetting = createSettingDescriber(results);
-  const lines = results.flatMap(({ rows }, index) => {
-    return rows.flatMap((row) =>
-      buildIntervalLines(row, toRunCells(row, labels[index]!, getSetting)),
-    );
-  });
-  return toCsv(lines, INTERVAL_COLUMNS);
+  return toCsv(listRunLines(results, labels, buildIntervalLines), INTERVAL_COLUMNS);
 }
 
-function buildIntervalLines(row: Row, commonCells: Line): Line[] {
+function buildIntervalLines(row: Row): Line[] {
   return row.intervals.map((interval) => {
     const { startMs, durationMs, warmup, operations, errors, latencyNs } = interval;
     return {
-      ...commonCells,
       startMs,
       durationMs,
       warmup,

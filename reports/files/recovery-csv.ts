@@ -7,9 +7,8 @@ import {
 } from "../analysis/quorum/recovery.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { Recovery } from "../model/row/recovery.ts";
-import { createSettingDescriber } from "../stored/store-keys.ts";
 import { describeOutage } from "../text/quorum/outage-text.ts";
-import { RUN_COLUMNS, toCsv, toRunCells } from "./csv.ts";
+import { type Line, listRunLines, RUN_COLUMNS, toCsv } from "./csv.ts";
 
 const COUNTS = ["pendingHints", "deliveredHints", "readRepairs", "antiEntropyRepairs"] as const;
 const CONTEXT_COLUMNS = ["setting", "conditions", "target", "storesHints", "schedulesAntiEntropy"];
@@ -59,18 +58,14 @@ function formatLines(
   results: readonly Result[],
   labels: readonly string[],
   columns: readonly string[],
-  buildLines: (row: Row, recovery: Recovery) => ReturnType<typeof toRunCells>[],
+  buildLines: (row: Row, recovery: Recovery) => Line[],
 ): string {
-  const getSetting = createSettingDescriber(results);
-  const lines = results.flatMap(({ rows }, index) =>
-    rows.flatMap((row) => {
-      const { target, recovery } = row;
-      if (recovery === undefined) return [];
-      const { storesHints, schedulesAntiEntropy } = recovery;
-      const run = toRunCells(row, labels[index]!, getSetting);
-      const context = { ...run, target, storesHints, schedulesAntiEntropy };
-      return buildLines(row, recovery).map((line) => ({ ...line, ...context }));
-    }),
-  );
+  const lines = listRunLines(results, labels, (row) => {
+    const { target, recovery } = row;
+    if (recovery === undefined) return [];
+    const { storesHints, schedulesAntiEntropy } = recovery;
+    const context = { target, storesHints, schedulesAntiEntropy };
+    return buildLines(row, recovery).map((line) => ({ ...line, ...context }));
+  });
   return toCsv(lines, [...RUN_COLUMNS, ...CONTEXT_COLUMNS, ...columns]);
 }

@@ -162,22 +162,12 @@ export function writeHistograms(
   results: readonly Result[],
   save: Save<string>,
 ): HistogramPaths {
-  const paths = { hlog: [] as string[], hgrm: [] as string[] };
-  for (const { kind, name, text } of generateHistogramFiles(results)) {
+  const paths = { hlogs: [] as string[], hgrms: [] as string[] };
+  const write = (name: string, text: string): string => {
     const path = join(dir, "histograms", name);
     save(path, text);
-    paths[kind].push(path);
-  }
-  return { hlogs: paths.hlog, hgrms: paths.hgrm };
-}
-
-interface HistogramFile {
-  readonly kind: "hlog" | "hgrm";
-  readonly name: string;
-  readonly text: string;
-}
-
-function* generateHistogramFiles(results: readonly Result[]): Generator<HistogramFile> {
+    return path;
+  };
   const taken = new Map<string, number>();
   const getSetting = createSettingDescriber(results);
   for (const [index, result] of results.entries()) {
@@ -189,14 +179,15 @@ function* generateHistogramFiles(results: readonly Result[]): Generator<Histogra
       for (const clock of ["service", "response"] as const) {
         const stem = clock === "service" ? name : `${name}.response`;
         const hlog = formatIntervalLog(result, row, clock);
-        if (hlog !== undefined) yield { kind: "hlog", name: `${stem}.hlog`, text: hlog };
+        if (hlog !== undefined) paths.hlogs.push(write(`${stem}.hlog`, hlog));
         const histogram = decodeRowHistogram(row, clock);
         if (histogram === undefined) continue;
         const text = formatPercentileDistribution(histogram, NANOSECONDS_PER_MICROSECOND);
-        yield { kind: "hgrm", name: `${stem}.hgrm`, text };
+        paths.hgrms.push(write(`${stem}.hgrm`, text));
       }
     }
   }
+  return paths;
 }
 
 /**
