@@ -53,30 +53,30 @@ const BYTE_STEPS: readonly UnitStep[] = [
   { from: 1, unit: "B" },
 ];
 
-function formatWithUnit(value: number, steps: readonly UnitStep[], separator: string): string {
+function formatWithUnit(value: number, steps: readonly UnitStep[]): string {
   const size = Math.abs(value);
   // 999.6 would print as 1000 of this unit, so it becomes 1.00 of the next.
   const step = steps.find((each) => size >= each.from * 0.9995) ?? steps[steps.length - 1]!;
-  return `${formatDigits(value / step.from)}${step.unit === "" ? "" : separator + step.unit}`;
+  return `${formatDigits(value / step.from)}${step.unit === "" ? "" : THIN_SPACE + step.unit}`;
 }
 
 /** Operations per second, without "per second": 1230000 -> `1.23 M`. */
 export function formatRate(opsPerSec: number | undefined): string {
   if (opsPerSec === undefined || !Number.isFinite(opsPerSec)) return ABSENT;
-  return formatWithUnit(opsPerSec, RATE_STEPS, THIN_SPACE);
+  return formatWithUnit(opsPerSec, RATE_STEPS);
 }
 
 /** Nanoseconds in the largest unit that gives a value of at least 1: 4500 -> `4.50 µs`. */
 export function formatNanoseconds(ns: number | undefined): string {
   if (ns === undefined || !Number.isFinite(ns)) return ABSENT;
-  return formatWithUnit(ns, TIME_STEPS, THIN_SPACE);
+  return formatWithUnit(ns, TIME_STEPS);
 }
 
 /** Bytes in binary units: 1048576 -> `1.00 MiB`. */
 export function formatBytes(bytes: number | undefined): string {
   if (bytes === undefined || !Number.isFinite(bytes)) return ABSENT;
   if (Math.abs(bytes) < 1023.5) return `${Math.round(bytes)}${THIN_SPACE}B`;
-  return formatWithUnit(bytes, BYTE_STEPS, THIN_SPACE);
+  return formatWithUnit(bytes, BYTE_STEPS);
 }
 
 export function describePendingCompaction(bytes: number): string {

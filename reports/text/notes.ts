@@ -170,41 +170,32 @@ function warnOfLogMapping(results: readonly Result[]): string[] {
 
 /** Warns of conditions that should be equal in compared results but differ. */
 function warnOfDifferences(results: readonly Result[]): string[] {
-  const differs = (read: (result: Result) => unknown) =>
-    new Set(results.map((result) => JSON.stringify(read(result)) ?? "")).size > 1;
-  const warnings: string[] = [];
-  const hardware: [string, (result: Result) => unknown][] = [
-    ["CPU", (result) => result.environment.cpuModel],
-    ["number of cores", (result) => result.environment.cores],
-    ["memory", (result) => Math.round(result.environment.memoryBytes / 1024 ** 3)],
-    ["platform", (result) => result.environment.platform],
-    ["file system", (result) => result.environment.fileSystem],
-  ];
-  const hardwareDifferences = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (hardwareDifferences.length > 0) {
-    warnings.push(
-      "The results come from different machines (differences: " +
-        `${hardwareDifferences.join(", ")}), so stores are not ranked across results.`,
-    );
-  }
-  if (results.length > 1) {
-    warnings.push(
-      "The results were measured one after the other, not interleaved, so any change on the " +
-        "machine in between looks like a difference between the stores.",
-    );
-  }
-  const software: [string, (result: Result) => unknown][] = [
-    ["Node", (result) => result.environment.node],
-    ["kernel", (result) => result.environment.kernel],
-    ["CPU governor", (result) => result.environment.governor],
-    ["huge pages", (result) => result.environment.hugePages],
-    ["ringbench", (result) => result.environment.ringbench],
-    ["git commit", (result) => result.environment.gitCommit],
-    ["seed", (result) => result.seed],
-  ];
-  const softwareDifferences = software.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (softwareDifferences.length > 0) {
-    warnings.push(`The results differ in more than the store: ${softwareDifferences.join(", ")}.`);
-  }
-  return warnings;
+  if (results.length < 2) return [];
+  const listDiffering = (conditions: Record<string, (result: Result) => unknown>) => {
+    const differs = (name: string) => new Set(results.map(conditions[name]!)).size > 1;
+    return Object.keys(conditions).filter(differs).join(", ");
+  };
+  const hardware = listDiffering({
+    CPU: (result) => result.environment.cpuModel,
+    "number of cores": (result) => result.environment.cores,
+    memory: (result) => Math.round(result.environment.memoryBytes / 1024 ** 3),
+    platform: (result) => result.environment.platform,
+    "file system": (result) => result.environment.fileSystem,
+  });
+  const software = listDiffering({
+    Node: (result) => result.environment.node,
+    kernel: (result) => result.environment.kernel,
+    "CPU governor": (result) => result.environment.governor,
+    "huge pages": (result) => result.environment.hugePages,
+    ringbench: (result) => result.environment.ringbench,
+    "git commit": (result) => result.environment.gitCommit,
+    seed: (result) => result.seed,
+  });
+  const machines = `The results come from different machines (differences: ${hardware})`;
+  return [
+    hardware && `${machines}, so stores are not ranked across results.`,
+    "The results were measured one after the other, not interleaved, so any change on the " +
+      "machine in between looks like a difference between the stores.",
+    software && `The results differ in more than the store: ${software}.`,
+  ].filter(Boolean);
 }

@@ -20,7 +20,7 @@ import {
   type SetVerdict,
   sortByMedian,
 } from "../analysis/verdict.ts";
-import { formatCountRange, formatNames } from "../format.ts";
+import { formatCountRange, formatCountWithNoun, formatNames } from "../format.ts";
 import { describeRunsNeeded, EQUIVALENT, findVerdictObstacle } from "./comparison-text.ts";
 import {
   capitalize,
@@ -191,7 +191,7 @@ function explainNoRanking(verdicts: readonly StatedVerdict[]): string {
   const groups = verdicts.flatMap((verdict) => verdict.set.groups);
   const runs = Math.max(...groups.map((group) => group.rows.length));
   if (new Set(groups.map(getName)).size === 1) {
-    const measured = `${getName(groups[0]!)}, ${formatRunCount(runs)} of each benchmark`;
+    const measured = `${getName(groups[0]!)}, ${formatCountWithNoun(runs, "run")} of each benchmark`;
     return `Results for ${measured}; nothing to rank it against.`;
   }
   const compared = verdicts.filter(({ obstacle }) => obstacle === "too few runs");
@@ -242,20 +242,16 @@ function describeObstacle(verdict: SetVerdict): string {
   const fewest = Math.min(...runs);
   if (obstacle === "too few stores") {
     const { name } = usable[0]!.subject;
-    return `Only ${name} (${formatRunCount(fewest)}): nothing to rank it against.`;
+    return `Only ${name} (${formatCountWithNoun(fewest, "run")}): nothing to rank it against.`;
   }
   if (fewest === Math.max(...runs)) return describeUnrankedLead(verdict, fewest);
   const found = usable
     .filter(({ rows }) => rows.length < RANKING_RUNS_MIN)
-    .map(({ subject, rows }) => `${subject.name} has ${formatRunCount(rows.length)}`);
+    .map(({ subject, rows }) => `${subject.name} has ${formatCountWithNoun(rows.length, "run")}`);
   return `No ranking: each store needs ${RANKING_RUNS_MIN} runs, but ${found.join(", ")}.`;
 }
 
 const NO_THROUGHPUT = `Throughput is not ranked, because the nodes were ${NO_COST_PROFILE}.`;
-
-function formatRunCount(runs: number): string {
-  return runs === 1 ? "1 run" : `${runs} runs`;
-}
 
 /**
  * Returns caveats about what the confidence intervals do not cover. Each sentence has a leading

@@ -9,6 +9,7 @@ import {
 } from "../../format.ts";
 import { listResumeTimes } from "../../model/published.ts";
 import type { Result } from "../../model/result.ts";
+import { capitalize } from "../../text/lead-text.ts";
 import { renderGlossary } from "../html/glossary.ts";
 import { html, type Markup, renderPanel } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
@@ -149,9 +150,5 @@ function formatSettingValue(value: unknown): string {
 
 /** `workloadProperties` -> `Workload properties`. */
 function toSentenceCase(name: string): string {
-  const spaced = name.replace(
-    /([a-z])([A-Z])/g,
-    (_, a: string, b: string) => `${a} ${b.toLowerCase()}`,
-  );
-  return spaced.charAt(0).toUpperCase() + spaced.slice(1);
+  return capitalize(name.replace(/(?<=[a-z])[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`));
 }

@@ -3,6 +3,7 @@
 
 import { formatCountWithNoun, formatNames, formatNanoseconds } from "../../format.ts";
 import { ALL_NODES, COORDINATOR_STEP, type QuorumWait } from "../../model/explanation.ts";
+import { formatShare } from "./tail-text.ts";
 
 const OPENING = "In the slowest 1 % of requests";
 /** The share of the time from which a node is named. An even share is at most a half. */
@@ -97,8 +98,4 @@ function findSingleCoordinator(waits: readonly QuorumWait[]): string | undefined
 function formatStepShare({ step, ns }: StepTime, totalNs: number): string {
   const what = step === COORDINATOR_STEP ? "a busy or suspended coordinator" : `the ${step}`;
   return `${what} (${formatShare(ns / totalNs)})`;
-}
-
-function formatShare(share: number): string {
-  return `${Math.round(100 * share)} %`;
 }

@@ -1,6 +1,11 @@
 // Describes in sentences why the slowest operations of a run were slow.
 
-import { formatDuration, formatNames, formatNanoseconds } from "../../format.ts";
+import {
+  formatDuration,
+  formatNames,
+  formatNanoseconds,
+  joinWithConjunction,
+} from "../../format.ts";
 import { CAUSES, type Cause, type Tail } from "../../model/explanation.ts";
 
 export const CAUSE_NAMES: Record<Cause, string> = {
@@ -41,7 +46,7 @@ function describeLevel(level: Tail["higher"][number]): string[] {
     .map(({ cause, share }, i) => {
       return `${formatShare(share)} ${i === 0 ? "was " : ""}${CAUSE_NAMES[cause]}`;
     });
-  const list = [parts.slice(0, -1).join(", "), parts.at(-1)].filter(Boolean).join(" and ");
+  const list = joinWithConjunction(parts);
   const name = `p${Number(level.percentile.toFixed(6))}`;
   return [`Of the time above ${name} (${formatNanoseconds(level.thresholdNs)}), ${list}.`];
 }
@@ -66,9 +71,7 @@ function describeBackground({ kind, slowShare, runShare }: Tail["background"][nu
   const shares =
     `they overlap ${formatShare(slowShare)} of the slow time ` +
     `and ${formatShare(runShare)} of the run`;
-  return isConcentrated
-    ? `Slow operations are concentrated in ${work}: ${shares}.`
-    : `Slow operations are not concentrated in ${work}: ${shares}.`;
+  return `Slow operations are ${isConcentrated ? "" : "not "}concentrated in ${work}: ${shares}.`;
 }
 
 export function describeTail(tail: Tail): string[] {
