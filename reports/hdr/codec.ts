@@ -50,7 +50,7 @@ export function encodeBase64(histogram: Histogram): string {
 
 /**
  * Decodes a histogram of version 0, 1 or 2, plain or compressed, from base64 with or without
- * padding. The histogram is auto-resizing.
+ * padding.
  *
  * @throws HistogramError HDR_FORMAT if the text is not exactly one complete histogram. The error's
  *         position counts characters, bytes or inflated bytes, depending on where the damage is.
@@ -144,8 +144,8 @@ interface Payload {
 /** The non-empty cells of a payload, in ascending order. */
 class Cells {
   length = 0;
-  indexes = new Int32Array(4096);
-  counts = new Float64Array(4096);
+  readonly indexes: number[] = [];
+  readonly counts: number[] = [];
   #total = 0;
 
   clear(): void {
@@ -173,17 +173,8 @@ class Cells {
         `count ${count} is negative or raises the total above ${MAX_VALUE}`,
       );
     }
-    if (this.length === this.indexes.length) this.#grow();
     this.indexes[this.length] = index;
     this.counts[this.length++] = count;
-  }
-
-  #grow(): void {
-    const { indexes, counts } = this;
-    this.indexes = new Int32Array(2 * indexes.length);
-    this.indexes.set(indexes);
-    this.counts = new Float64Array(2 * counts.length);
-    this.counts.set(counts);
   }
 }
 
@@ -404,12 +395,12 @@ function readFixedWidthCounts(
       `${rest} bytes of counts is not a multiple of the word size ${wordBytes}`,
     );
   }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const view = createDataView(bytes);
   for (let position = start, index = 0; position < bytes.length; position += wordBytes, index++) {
     let count: number;
     if (wordBytes === 2) count = view.getInt16(position);
     else if (wordBytes === 4) count = view.getInt32(position);
-    else count = view.getInt32(position) * TWO_POW_32 + view.getUint32(position + 4);
+    else count = readInt64(view, position);
     cells.add(index, count, cellCount, position);
   }
 }

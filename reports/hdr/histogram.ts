@@ -41,30 +41,32 @@ interface HistogramOptions {
   readonly highestTrackableValue?: number;
   /** 0 to 5, inclusive; the default is 3, an error below 0.1 %. */
   readonly significantDigits?: number;
-  /**
-   * If true (the default), the range grows as needed up to 2^53 - 1, and memory use grows with the
-   * largest value. If false, all memory is allocated up front and values beyond the range are
-   * rejected.
-   */
-  readonly autoResize?: boolean;
+}
+
+/** A non-empty cell with the values from `lowestValue` to `highestValue`, inclusive. */
+interface RecordedCell {
+  readonly lowestValue: number;
+  readonly highestValue: number;
+  readonly count: number;
 }
 
 /**
- * The array of counts behind a histogram.
+ * A histogram of integers from 0 to 2^53 - 1 in any unit, usually nanoseconds. Reported values are
+ * the bounds or midpoints of cells, with an error of at most one part in 10^digits. The range grows
+ * as needed, and memory use grows with the largest value.
  *
  * Invariants:
  * I1. The total count is the sum of the counts, and at most 2^53 - 1: every count is exact.
  * I2. `minIndex` and `maxIndex` are the first and the last non-empty cell. When all are empty,
  * `maxIndex` is -1 and `minIndex` beyond every cell.
  * I3. Cells at and beyond `counts.length` are empty. The array grows up to `cellCount`, which
- * covers the highest trackable value; `cellCount` itself grows only with `autoResize`.
+ * covers the highest trackable value.
  */
-class CellCounts {
+export class Histogram {
   readonly layout: Layout;
-  readonly autoResize: boolean;
   #highestTrackableValue: number;
   #cellCount: number;
-  #counts: Float64Array;
+  #counts = new Float64Array(0);
   #totalCount = 0;
   #minIndex = NO_INDEX;
   #maxIndex = -1;
@@ -94,10 +96,8 @@ class CellCounts {
       );
     }
     this.layout = layout;
-    this.autoResize = options.autoResize ?? true;
     this.#highestTrackableValue = highest;
     this.#cellCount = layout.countCellsNeeded(highest);
-    this.#counts = new Float64Array(this.autoResize ? 0 : this.#cellCount);
     this.#unitMagnitude = layout.unitMagnitude;
     this.#halfMagnitude = layout.subBucketHalfMagnitude;
     const bucketBits = layout.unitMagnitude + layout.subBucketHalfMagnitude + 1;
@@ -115,7 +115,7 @@ class CellCounts {
     return this.layout.significantDigits;
   }
 
-  /** The requested value, or the end of the range once `autoResize` has extended it. */
+  /** The requested value, or the end of the range once it has grown. */
   get highestTrackableValue(): number {
     return this.#highestTrackableValue;
   }
@@ -156,7 +156,7 @@ class CellCounts {
    * Records one occurrence of a value. Allocates only when the range grows.
    *
    * @param value from 0 to 2^53 - 1; any fractional part is dropped.
-   * @throws HistogramError HDR_RANGE if the value is negative, NaN or beyond the range.
+   * @throws HistogramError HDR_RANGE if the value is negative, NaN or too large.
    */
   record(value: number): void {
     let index: number;
@@ -205,10 +205,10 @@ class CellCounts {
    * Adds all counts of another histogram. Where the layouts differ, each cell is added at its
    * lowest value.
    *
-   * @throws HistogramError HDR_RANGE when this histogram has a fixed range that the other exceeds,
-   *   or the totals exceed 2^53 - 1. The histogram is then left unchanged.
+   * @throws HistogramError HDR_RANGE if the totals exceed 2^53 - 1. The histogram is then left
+   *   unchanged.
    */
-  add(other: CellCounts): void {
+  add(other: Histogram): void {
     if (other.#maxIndex < 0) return;
     const otherLayout = other.layout;
     // Looking the index up by value covers equal and different layouts.
@@ -239,37 +239,9 @@ class CellCounts {
     this.#maxIndex = -1;
   }
 
-  /** Whether precision and counts are equal; the ranges may differ. */
-  equals(other: CellCounts): boolean {
-    if (
-      this.lowestDiscernibleValue !== other.lowestDiscernibleValue ||
-      this.significantDigits !== other.significantDigits ||
-      this.#totalCount !== other.#totalCount ||
-      this.#minIndex !== other.#minIndex ||
-      this.#maxIndex !== other.#maxIndex
-    ) {
-      return false;
-    }
-    for (let i = this.#minIndex; i <= this.#maxIndex; i++) {
-      if (this.#counts[i] !== other.#counts[i]) return false;
-    }
-    return true;
-  }
-
-  /**
-   * Grows the array to include a cell (invariant I3 above).
-   *
-   * @throws HistogramError HDR_RANGE if the cell is beyond a fixed range.
-   */
+  /** Grows the array to include a cell (invariant I3 above). */
   #growToCover(index: number): void {
     if (index >= this.#cellCount) {
-      if (!this.autoResize) {
-        const last = this.layout.highestAt(this.#cellCount - 1);
-        throw new HistogramError(
-          "HDR_RANGE",
-          `value ${this.layout.valueAt(index)} exceeds the histogram's maximum of ${last}`,
-        );
-      }
       this.#cellCount = this.layout.countCellsNeeded(this.layout.valueAt(index));
       this.#highestTrackableValue = this.layout.highestAt(this.#cellCount - 1);
     }
@@ -280,26 +252,12 @@ class CellCounts {
     counts.set(this.#counts);
     this.#counts = counts;
   }
-}
 
-/** A non-empty cell with the values from `lowestValue` to `highestValue`, inclusive. */
-interface RecordedCell {
-  readonly lowestValue: number;
-  readonly highestValue: number;
-  readonly count: number;
-}
-
-/**
- * A histogram of integers from 0 to 2^53 - 1 in any unit, usually nanoseconds. Reported values are
- * the bounds or midpoints of cells, with an error of at most one part in 10^digits.
- */
-export class Histogram extends CellCounts {
   copy(): Histogram {
     const clone = new Histogram({
       lowestDiscernibleValue: this.lowestDiscernibleValue,
       highestTrackableValue: this.highestTrackableValue,
       significantDigits: this.significantDigits,
-      autoResize: this.autoResize,
     });
     clone.add(this);
     return clone;
@@ -373,16 +331,6 @@ export class Histogram extends CellCounts {
       values.push(percentile === 0 ? this.layout.valueAt(index) : this.layout.highestAt(index));
     }
     return values;
-  }
-
-  /** The number of values from `low` to `high` inclusive, within the histogram's resolution. */
-  countBetween(low: number, high: number): number {
-    const first = Math.max(this.layout.indexOf(low), this.minIndex);
-    const last = Math.min(this.layout.indexOf(high), this.maxIndex);
-    const { counts } = this;
-    let count = 0;
-    for (let i = first; i <= last; i++) count += counts[i]!;
-    return count;
   }
 
   /** The non-empty cells, from the lowest. */

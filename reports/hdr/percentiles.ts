@@ -1,6 +1,5 @@
 // Steps through a distribution by percentile, more finely towards 100 %.
 
-import { HistogramError } from "./errors.ts";
 import type { Histogram } from "./histogram.ts";
 
 export interface PercentileStep {
@@ -10,15 +9,6 @@ export interface PercentileStep {
   readonly percentile: number;
   /** Number of values at or below `value`. */
   readonly totalCount: number;
-}
-
-function checkTicks(ticks: number): void {
-  if (!Number.isSafeInteger(ticks) || ticks < 1) {
-    throw new HistogramError(
-      "HDR_OPTION",
-      `ticks per half distance must be a positive integer, got ${ticks}`,
-    );
-  }
 }
 
 /** The next level: each halving of the distance to 100 has the same number of ticks. */
@@ -38,7 +28,6 @@ export function* iteratePercentiles(
   histogram: Histogram,
   ticksPerHalfDistance = 5,
 ): Generator<PercentileStep, void, undefined> {
-  checkTicks(ticksPerHalfDistance);
   const { counts, maxIndex, totalCount: total } = histogram;
   let level = 0;
   let totalCount = 0;
@@ -77,7 +66,6 @@ export function computeQuantileCurve(
   histogram: Histogram,
   ticksPerHalfDistance = 4,
 ): QuantilePoint[] {
-  checkTicks(ticksPerHalfDistance);
   const total = histogram.totalCount;
   if (total === 0) return [];
   const inverseTails: number[] = [];

@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { decodeBase64, encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import {
+  areEqual,
   catchHistogramError,
   decode,
   encode,
@@ -142,7 +143,7 @@ test("damaged bytes give a histogram or a typed error, never anything else", () 
       // Compress some damaged inputs, so that the damage gets past zlib and reaches the counts.
       const isWrapped = input.length % 3 === 0 && Buffer.compare(input, sample) !== 0;
       const result = decode(isWrapped ? wrapInEnvelope("1c849314", deflateSync(input)) : input);
-      assert(decode(encode(result)).equals(result), "the histogram changed in a round trip");
+      assert(areEqual(decode(encode(result)), result), "the histogram changed in a round trip");
       return true;
     },
   });

@@ -9,6 +9,7 @@ import {
 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
+  areEqual,
   decode,
   encode,
   findCell,
@@ -35,7 +36,7 @@ describe("the V2 encoding", () => {
       020206a50402890880c0a8ca9a3ac3250202fb010202fd0f02fd1702fb0102`;
     expect(toHex(encode(histogram))).toBe(toHex(fromHex(java)));
     const decoded = decode(fromHex(java));
-    expect(decoded.equals(histogram)).toBe(true);
+    expect(areEqual(decoded, histogram)).toBe(true);
     expect(decoded.highestTrackableValue).toBe(Number.MAX_SAFE_INTEGER);
     expect(decoded.totalCount).toBe(1000000000013);
     expect(decoded.mean).toBe(18519.91558595091);
@@ -70,7 +71,7 @@ describe("the V2 encoding", () => {
         const expected = recordAll([3]);
         addBase64(sum, text);
         expected.add(histogram);
-        expect(sum.equals(expected)).toBe(true);
+        expect(areEqual(sum, expected)).toBe(true);
       }
     }
   });
@@ -113,7 +114,7 @@ describe("a round trip", () => {
         decodeBase64(encodeBase64(histogram).replaceAll("=", "")),
       ];
       for (const copy of decoded) {
-        expect(copy.equals(histogram)).toBe(true);
+        expect(areEqual(copy, histogram)).toBe(true);
         expect(copy.highestTrackableValue).toBe(histogram.highestTrackableValue);
         expect(copy.summary()).toEqual(histogram.summary());
       }
@@ -124,7 +125,7 @@ describe("a round trip", () => {
   test("preserves a histogram with 5 significant digits", () => {
     const histogram = recordAll([3, 123_456_789, 123_457_890, 2 ** 40], { significantDigits: 5 });
     const copy = decodeBase64(encodeBase64(histogram));
-    expect(copy.equals(histogram)).toBe(true);
+    expect(areEqual(copy, histogram)).toBe(true);
     expect(copy.valueAtPercentile(50)).toBe(findCell(histogram, 123_456_789).high);
   });
 });
@@ -154,7 +155,7 @@ describe("the V0 and V1 encodings", () => {
       decode(fromHex(`1c8493${Number(size) + 1}1 ${length} ${V2_HEADER_REST} ${counts}`)),
     ];
     for (const histogram of decoded) {
-      expect(histogram.equals(expected)).toBe(true);
+      expect(areEqual(histogram, expected)).toBe(true);
       expect(histogram.highestTrackableValue).toBe(3.6e9);
     }
   });

@@ -2,7 +2,9 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
+  areEqual,
   catchHistogramError,
+  countBetween,
   findCell,
   type HistogramOptions,
   recordAll,
@@ -11,14 +13,11 @@ import {
 } from "./support.ts";
 
 const HOUR_OF_MICROSECONDS = 3_600_000_000;
-const fixedRange: HistogramOptions = {
-  highestTrackableValue: HOUR_OF_MICROSECONDS,
-  autoResize: false,
-};
+const oneHour: HistogramOptions = { highestTrackableValue: HOUR_OF_MICROSECONDS };
 
 describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples", () => {
-  const raw = new Histogram(fixedRange);
-  const corrected = new Histogram(fixedRange);
+  const raw = new Histogram(oneHour);
+  const corrected = new Histogram(oneHour);
   for (let i = 0; i < 10_000; i++) {
     raw.record(1000);
     recordCorrected(corrected, 1000, 10_000);
@@ -29,10 +28,10 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
   test("counts the raw and the corrected samples", () => {
     expect(raw.totalCount).toBe(10_001);
     expect(corrected.totalCount).toBe(20_000);
-    expect(raw.countBetween(1000, 1000)).toBe(10_000);
-    expect(corrected.countBetween(1000, 1000)).toBe(10_000);
-    expect(raw.countBetween(5000, 150_000_000)).toBe(1);
-    expect(corrected.countBetween(5000, 150_000_000)).toBe(10_000);
+    expect(countBetween(raw, 1000, 1000)).toBe(10_000);
+    expect(countBetween(corrected, 1000, 1000)).toBe(10_000);
+    expect(countBetween(raw, 5000, 150_000_000)).toBe(1);
+    expect(countBetween(corrected, 5000, 150_000_000)).toBe(10_000);
   });
 
   test("matches the published percentiles to within 0.1 %", () => {
@@ -51,9 +50,9 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
     }
     expect(raw.valueAtPercentile(99.99)).toBe(1000);
     expect(raw.valueAtPercentile(99.999) / 100_000_000).toBeCloseTo(1, 3);
-    expect((100 * corrected.countBetween(0, 5000)) / corrected.totalCount).toBe(50);
-    expect((100 * raw.countBetween(0, 5000)) / raw.totalCount).toBeCloseTo(99.99, 4);
-    expect((100 * corrected.countBetween(0, 100_000_000)) / corrected.totalCount).toBe(100);
+    expect((100 * countBetween(corrected, 0, 5000)) / corrected.totalCount).toBe(50);
+    expect((100 * countBetween(raw, 0, 5000)) / raw.totalCount).toBeCloseTo(99.99, 4);
+    expect((100 * countBetween(corrected, 0, 100_000_000)) / corrected.totalCount).toBe(100);
   });
 
   test("returns exactly the same statistics as the Java library", () => {
@@ -79,11 +78,11 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
 // `testGetValueAtPercentileExamples` is a test in HdrHistogram's Java library.
 describe("percentiles", () => {
   test("are accurate to one ulp of the rank (testGetValueAtPercentileExamples)", () => {
-    const two = recordAll([1, 2], fixedRange);
+    const two = recordAll([1, 2], oneHour);
     expect(two.valueAtPercentile(50)).toBe(1);
     expect(two.valueAtPercentile(50.00000000000001)).toBe(1);
     expect(two.valueAtPercentile(50.0000000000001)).toBe(2);
-    const five = recordAll([1, 2, 2, 2, 2], fixedRange);
+    const five = recordAll([1, 2, 2, 2, 2], oneHour);
     expect(five.valueAtPercentile(25)).toBe(2);
     expect(five.valueAtPercentile(30)).toBe(2);
   });
@@ -119,7 +118,7 @@ describe("percentiles", () => {
 
 describe("cells (ranges of values that share a counter)", () => {
   test("have the sizes and bounds that Java's HistogramTest expects", () => {
-    const histogram = new Histogram(fixedRange);
+    const histogram = new Histogram(oneHour);
     expect(histogram.layout.subBucketCount).toBe(2048);
     expect(histogram.bucketCount).toBe(22);
     expect(new Histogram({ highestTrackableValue: 2 ** 32 }).bucketCount).toBe(23);
@@ -146,7 +145,7 @@ describe("cells (ranges of values that share a counter)", () => {
       histogram.record(value);
       const twin = new Histogram({ ...options, highestTrackableValue });
       twin.recordCount(value, 1);
-      expect(twin.equals(histogram)).toBe(true);
+      expect(areEqual(twin, histogram)).toBe(true);
       expect(findCell(histogram, value).low).toBeLessThanOrEqual(value);
       expect(findCell(histogram, value).high).toBeGreaterThanOrEqual(value);
       expect(histogram.max).toBe(findCell(histogram, value).high);
@@ -168,7 +167,7 @@ describe("cells (ranges of values that share a counter)", () => {
     const histogram = recordAll([...edges, Number.MAX_SAFE_INTEGER], { significantDigits: 5 });
     expect(histogram.totalCount).toBe(10);
     for (const value of edges) {
-      expect(histogram.countBetween(value, value), `${value}`).toBeGreaterThan(0);
+      expect(countBetween(histogram, value, value), `${value}`).toBeGreaterThan(0);
       expect(findCell(histogram, value).low).toBe(
         value - (value % findCell(histogram, value).size),
       );
@@ -178,15 +177,15 @@ describe("cells (ranges of values that share a counter)", () => {
   });
 
   test("truncate fractional values, both below and above 2^31", () => {
-    expect(recordAll([12.9, 2 ** 40 + 0.5]).equals(recordAll([12, 2 ** 40]))).toBe(true);
+    expect(areEqual(recordAll([12.9, 2 ** 40 + 0.5]), recordAll([12, 2 ** 40]))).toBe(true);
   });
 });
 
 describe("range", () => {
   test("rejects an invalid value or count and leaves the histogram unchanged", () => {
-    const histogram = recordAll([7], fixedRange);
+    const histogram = recordAll([7], oneHour);
     const before = histogram.copy();
-    for (const value of [-1, -0.5, Number.NaN, Infinity, 2 ** 53, 2 ** 40]) {
+    for (const value of [-1, -0.5, Number.NaN, Infinity, 2 ** 53]) {
       expect(catchHistogramError(() => histogram.record(value)).code, `${value}`).toBe("HDR_RANGE");
       expect(catchHistogramError(() => histogram.recordCount(value, 2)).code, `${value}`).toBe(
         "HDR_RANGE",
@@ -197,10 +196,7 @@ describe("range", () => {
         "HDR_RANGE",
       );
     }
-    expect(catchHistogramError(() => histogram.add(recordAll([1, 2 ** 40]))).code).toBe(
-      "HDR_RANGE",
-    );
-    expect(histogram.equals(before)).toBe(true);
+    expect(areEqual(histogram, before)).toBe(true);
   });
 
   test("rejects out-of-range options", () => {
@@ -232,7 +228,7 @@ describe("range", () => {
     histogram.record(1_000_000);
     expect(histogram.highestTrackableValue).toBe(2 ** 20 - 1);
     expect(histogram.bucketCount).toBe(10);
-    expect(histogram.countBetween(0, 5000)).toBe(2);
+    expect(countBetween(histogram, 0, 5000)).toBe(2);
   });
 });
 
@@ -244,11 +240,11 @@ describe("operations on histograms", () => {
     const property = fc.property(values, values, (first, second) => {
       const sum = recordAll(first);
       sum.add(recordAll(second));
-      expect(sum.equals(recordAll([...first, ...second]))).toBe(true);
+      expect(areEqual(sum, recordAll([...first, ...second]))).toBe(true);
       // Each cell of the fine layout lies entirely within one cell of the coarse layout.
       const coarseSum = recordAll(first, coarse);
       coarseSum.add(recordAll(second));
-      expect(coarseSum.equals(recordAll([...first, ...second], coarse))).toBe(true);
+      expect(areEqual(coarseSum, recordAll([...first, ...second], coarse))).toBe(true);
     });
     await fc.assert(property, { seed: SEED, numRuns: 200 });
   });
@@ -257,14 +253,14 @@ describe("operations on histograms", () => {
     for (const value of [2047, 2048, 4096, 2 ** 40]) {
       const histogram = new Histogram();
       histogram.add(recordAll([value]));
-      expect(histogram.equals(recordAll([value])), `${value}`).toBe(true);
+      expect(areEqual(histogram, recordAll([value])), `${value}`).toBe(true);
     }
   });
 
   test("adding a histogram to itself doubles its counts", () => {
     const histogram = recordAll([1, 5000, 2 ** 40]);
     histogram.add(histogram);
-    expect(histogram.equals(recordAll([1, 5000, 2 ** 40, 1, 5000, 2 ** 40]))).toBe(true);
+    expect(areEqual(histogram, recordAll([1, 5000, 2 ** 40, 1, 5000, 2 ** 40]))).toBe(true);
   });
 
   test("copy() is independent of the original, and reset() clears all state", async () => {
@@ -272,28 +268,20 @@ describe("operations on histograms", () => {
       const histogram = recordAll(first);
       const copy = histogram.copy();
       for (const value of second) histogram.record(value);
-      expect(copy.equals(recordAll(first))).toBe(true);
+      expect(areEqual(copy, recordAll(first))).toBe(true);
       histogram.reset();
-      expect(histogram.equals(new Histogram())).toBe(true);
+      expect(areEqual(histogram, new Histogram())).toBe(true);
       for (const value of second) histogram.record(value);
-      expect(histogram.equals(recordAll(second))).toBe(true);
+      expect(areEqual(histogram, recordAll(second))).toBe(true);
     });
     await fc.assert(property, { seed: SEED, numRuns: 200 });
-  });
-
-  test("equals() compares counts and precision, but not the highest trackable value", () => {
-    const histogram = recordAll([1, 5, 9]);
-    expect(histogram.equals(recordAll([1, 6, 9]))).toBe(false);
-    expect(histogram.equals(recordAll([1, 5, 9, 9]))).toBe(false);
-    expect(histogram.equals(recordAll([1, 5, 9], { significantDigits: 2 }))).toBe(false);
-    expect(histogram.equals(recordAll([1, 5, 9], { highestTrackableValue: 100 }))).toBe(true);
   });
 
   test("an empty histogram reports zero for its statistics", () => {
     const empty = new Histogram();
     expect(empty.summary()).toEqual({ mean: 0, p50: 0, p95: 0, p99: 0, p999: 0, max: 0 });
     expect([empty.min, empty.standardDeviation, empty.totalCount]).toEqual([0, 0, 0]);
-    expect(empty.countBetween(0, 1e9)).toBe(0);
+    expect(countBetween(empty, 0, 1e9)).toBe(0);
     expect([...empty.recordedCells()]).toEqual([]);
   });
 
@@ -302,7 +290,7 @@ describe("operations on histograms", () => {
     histogram.recordCount(42, 2 ** 33);
     histogram.record(42);
     histogram.record(43);
-    expect(histogram.countBetween(42, 42)).toBe(2 ** 33 + 1);
+    expect(countBetween(histogram, 42, 42)).toBe(2 ** 33 + 1);
     expect(histogram.totalCount).toBe(2 ** 33 + 2);
     const full = new Histogram();
     full.recordCount(1, Number.MAX_SAFE_INTEGER - 10);

@@ -10,7 +10,7 @@ import {
   type LogFilter,
 } from "../../../reports/hdr/interval-log.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { catchHistogramError, recordAll } from "./support.ts";
+import { areEqual, catchHistogramError, recordAll } from "./support.ts";
 
 const START_MS = 1441812279474;
 
@@ -80,7 +80,7 @@ describe("writing", () => {
       expect(intervals.map((interval) => interval.lengthSeconds)).toEqual([1.25, 1.25, 1.25]);
       expect(intervals[2]!.startSeconds).toBeCloseTo(1441812281.724, 6);
       intervals.forEach((interval, i) => {
-        expect(interval.histogram.equals(histograms[i]!)).toBe(true);
+        expect(areEqual(interval.histogram, histograms[i]!)).toBe(true);
       });
     }
   });

@@ -35,7 +35,7 @@ describe("formatPercentileDistribution prints what the Java library prints", () 
   });
 
   test("for a stall of 100 seconds, with values divided by 1,000", () => {
-    const histogram = new Histogram({ highestTrackableValue: 3.6e9, autoResize: false });
+    const histogram = new Histogram({ highestTrackableValue: 3.6e9 });
     for (let i = 0; i < 10_000; i++) recordCorrected(histogram, 1000, 10_000);
     recordCorrected(histogram, 100_000_000, 10_000);
     const text = formatPercentileDistribution(histogram, 1000);

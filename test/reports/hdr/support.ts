@@ -1,5 +1,6 @@
 // Helpers for the histogram tests: hex conversion, and histograms built from given values.
 
+import { isDeepStrictEqual } from "node:util";
 import { inflateSync } from "node:zlib";
 import { decodeBase64, encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { HistogramError } from "../../../reports/hdr/errors.ts";
@@ -89,4 +90,22 @@ export function recordCorrected(histogram: Histogram, value: number, interval: n
   for (let missed = value - interval; missed >= interval; missed -= interval) {
     histogram.record(missed);
   }
+}
+
+/** Whether precision and counts are equal; the ranges may differ. */
+export function areEqual(a: Histogram, b: Histogram): boolean {
+  const describe = (histogram: Histogram) => {
+    const { lowestDiscernibleValue, significantDigits, totalCount, minIndex, maxIndex } = histogram;
+    const cells = [...histogram.recordedCells()];
+    return { lowestDiscernibleValue, significantDigits, totalCount, minIndex, maxIndex, cells };
+  };
+  return isDeepStrictEqual(describe(a), describe(b));
+}
+
+/** Counts the values from `low` to `high` inclusive, within the histogram's resolution. */
+export function countBetween(histogram: Histogram, low: number, high: number): number {
+  return histogram
+    .recordedCells()
+    .filter(({ lowestValue, highestValue }) => highestValue >= low && lowestValue <= high)
+    .reduce((total, { count }) => total + count, 0);
 }

@@ -7,6 +7,7 @@ import {
 import { Outcome } from "../../../../bench/measure/target.ts";
 import { decodeBase64 } from "../../../../reports/hdr/codec.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
+import { countBetween } from "../../../reports/hdr/support.ts";
 
 // The last three arguments of `record` are the times at which the operation was due, was sent and
 // completed, in nanoseconds.
@@ -99,8 +100,8 @@ test("each of many intervals holds only the latencies that were recorded in it",
   ]);
   expect(histograms.map(([service]) => service!.totalCount)).toEqual(new Array(count).fill(1));
   for (const [i, [service, response]] of histograms.entries()) {
-    expect(service!.countBetween(1000 * (i + 1), 1000 * (i + 1))).toBe(1);
-    expect(response!.countBetween(2000 * (i + 1), 2000 * (i + 1))).toBe(1);
+    expect(countBetween(service!, 1000 * (i + 1), 1000 * (i + 1))).toBe(1);
+    expect(countBetween(response!, 2000 * (i + 1), 2000 * (i + 1))).toBe(1);
   }
   expect(decodeBase64(perOperation[0]!.serviceHistogram!).totalCount).toBe(count);
   expect(decodeBase64(perOperation[0]!.responseHistogram!).totalCount).toBe(count);
