@@ -9,45 +9,17 @@
  * (JDK-4511638), which is not reproduced here.
  */
 export function formatJavaDouble(value: number): string {
-  if (Number.isNaN(value)) return "NaN";
-  if (!Number.isFinite(value)) return value > 0 ? "Infinity" : "-Infinity";
+  if (!Number.isFinite(value)) return String(value);
   if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
-  const sign = value < 0 ? "-" : "";
-  const { digits, exponent } = findShortestDigits(Math.abs(value));
-  if (exponent >= -3 && exponent < 7) return sign + formatPlain(digits, exponent);
-  return `${sign}${digits[0]}.${digits.slice(1)}E${exponent}`;
-}
-
-interface Digits {
-  /** At least two decimal digits; the first is not 0, and the point follows it. */
-  readonly digits: string;
-  /** Power of ten of the first digit. */
-  readonly exponent: number;
-}
-
-function findShortestDigits(value: number): Digits {
-  const shortest = parseExponential(value.toExponential());
-  if (shortest.digits.length > 1) return shortest;
+  const size = Math.abs(value);
+  if (size >= 1e-3 && size < 1e7) return Number.isInteger(value) ? `${value}.0` : String(value);
   // Java writes at least two digits and picks the closest such decimal: 4.9E-324, not 5.0E-324.
-  const twoDigits = parseExponential(value.toExponential(1));
-  const text = `${twoDigits.digits[0]}.${twoDigits.digits[1]}e${twoDigits.exponent}`;
-  return Number(text) === value ? twoDigits : { ...shortest, digits: `${shortest.digits}0` };
+  const shortest = value.toExponential();
+  return (shortest.includes(".") ? shortest : value.toExponential(1)).replace(/e\+?/, "E");
 }
 
-function parseExponential(text: string): Digits {
-  const [mantissa = "0", exponent = "0"] = text.split("e");
-  return { digits: mantissa.replace(".", ""), exponent: Number(exponent) };
-}
-
-function formatPlain(digits: string, exponent: number): string {
-  if (exponent < 0) {
-    const trimmed = digits.replace(/0+$/, "");
-    return `0.${"0".repeat(-exponent - 1)}${trimmed}`;
-  }
-  const integerPart = digits.slice(0, exponent + 1).padEnd(exponent + 1, "0");
-  const fraction = digits.slice(exponent + 1).replace(/0+$/, "");
-  return `${integerPart}.${fraction === "" ? "0" : fraction}`;
-}
+/** By the number of fraction digits. Creating a format takes far longer than using it. */
+const fixedFormats = new Map<number, Intl.NumberFormat>();
 
 /**
  * Formats a number as Java's `%.3f` does: the shortest decimal that stands for the double, rounded
@@ -60,22 +32,10 @@ export function formatFixed(value: number, fractionDigits: number): string {
   // and the rounding rule does not matter.
   const text = value.toFixed(fractionDigits);
   if (value > 0 && value < 1e15 && text.length <= 15 && Number(text) === value) return text;
-  const [mantissa, exponent] = Math.abs(value).toExponential().split("e");
-  const digits = mantissa!.replace(".", "");
-  // The value is 0.digits * 10^point. The first `kept` digits are printed.
-  const point = Number(exponent) + 1;
-  const kept = point + fractionDigits;
-  let decimals = kept <= 0 ? "0" : digits.slice(0, kept).padEnd(kept, "0");
-  if (kept >= 0 && (digits[kept] ?? "0") >= "5") decimals = increment(decimals);
-  const padded = decimals.padStart(fractionDigits + 1, "0");
-  const integerPart = padded.slice(0, padded.length - fractionDigits);
-  const fraction = fractionDigits === 0 ? "" : `.${padded.slice(-fractionDigits)}`;
-  return `${value < 0 || Object.is(value, -0) ? "-" : ""}${integerPart}${fraction}`;
-}
-
-function increment(decimals: string): string {
-  const head = decimals.replace(/9*$/, "");
-  const nines = decimals.length - head.length;
-  const last = head === "" ? "1" : head.slice(0, -1) + String(Number(head.at(-1)) + 1);
-  return last + "0".repeat(nines);
+  const format = fixedFormats.getOrInsertComputed(fractionDigits, (digits) => {
+    const options = { minimumFractionDigits: digits, maximumFractionDigits: digits };
+    return new Intl.NumberFormat("en-US", { ...options, useGrouping: false });
+  });
+  // Given as a text, the shortest decimal is rounded, and not the binary value.
+  return format.format(`${value}`);
 }
