@@ -1,11 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { assignSlots } from "../../../reports/analysis/colour-slots.ts";
-import {
-  CHART_BACKGROUND,
-  EVENT_COLOURS,
-  PALETTE,
-  UNKNOWN_EVENT,
-} from "../../../reports/page/palette.ts";
+import { createChartTheme } from "../../../reports/page/page.ts";
+import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "../../../reports/page/palette.ts";
 
 /** Returns the relative luminance as defined by WCAG 2.2. */
 function computeLuminance(hex: string): number {
@@ -21,7 +17,8 @@ function computeContrast(a: string, b: string): number {
 
 describe.each(["light", "dark"] as const)("the %s palette", (theme) => {
   test("has a contrast ratio of at least 3 against its background", () => {
-    for (const colour of [...PALETTE, ...Object.values(EVENT_COLOURS), UNKNOWN_EVENT]) {
+    const muted = { light: createChartTheme("light").muted, dark: createChartTheme("dark").muted };
+    for (const colour of [...PALETTE, ...Object.values(EVENT_COLOURS), muted]) {
       const found = computeContrast(colour[theme], CHART_BACKGROUND[theme]);
       expect(found, colour[theme]).toBeGreaterThanOrEqual(3);
     }
