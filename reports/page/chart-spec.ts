@@ -102,13 +102,13 @@ export interface ChartChoice {
 
 /** A line chart with the series to show for each combination of options. */
 export interface LineChart {
-  /** The x axis is a percentile, time, the load (`curve`), or a varied setting (`sweep`). */
+  /** The x axis is a percentile, time, commits (`curve`), or a varied setting (`sweep`). */
   readonly kind: "percentiles" | "time" | "curve" | "sweep";
   readonly id: string;
   readonly title: string;
   /** Title of the x axis. For `time`, the default is the seconds since the start of the run. */
   readonly x?: string;
-  /** Names of the x values 1, 2, 3, ... of a `curve` whose x axis is not a rate. */
+  /** Names of the x values 1, 2, 3, .... A `curve` always has them. */
   readonly xLabels?: readonly string[];
   /** The x axis of a `sweep`, which has a tick at each measured value. */
   readonly xScale?: {

@@ -2,12 +2,32 @@
 // are measured against the space that the axis gets.
 
 import type { CartesianScaleOptions, Scale } from "chart.js";
-import type { ChartTheme } from "../chart-spec.ts";
+import { formatBytes, formatNanoseconds, formatRate } from "../../format.ts";
+import type { ChartTheme, ChartUnit } from "../chart-spec.ts";
 import { shortenText, wrapText } from "./label-lines.ts";
 import { type Axis, Chart } from "./page.ts";
 
 const TITLE_LINES_MAX = 3;
 const TICK_GAP_PX = 5;
+
+const UNIT_FORMATS: Readonly<Record<ChartUnit, (value: number) => string>> = {
+  rate: formatRate,
+  times: formatRate,
+  count: formatRate,
+  nanoseconds: formatNanoseconds,
+  bytes: formatBytes,
+  percent: (value) => `${Number(value.toPrecision(3))} %`,
+};
+
+/** Formats a value as the tables do, but with a plain space, which every font has. */
+export function formatChartValue(value: number, unit: ChartUnit): string {
+  return UNIT_FORMATS[unit](value).replace("\u202f", " ");
+}
+
+/** Formats a value for an axis tick, without trailing zeros. */
+export function formatTick(value: number | string, unit: ChartUnit): string {
+  return formatChartValue(Number(value), unit).replace(/\.0+(?= |$)|(\.\d*[1-9])0+(?= |$)/, "$1");
+}
 
 /** Returns the font of all text in a chart, as a canvas expects it. */
 export function getChartFont(): string {

@@ -3,9 +3,9 @@
 
 import type { ChartData, ChartOptions, Scale } from "chart.js";
 import type { BarChart, ChartTheme, HeatChart, HeatMap } from "../chart-spec.ts";
-import { buildAxis, getChartFont, measureTextPx } from "./axes.ts";
+import { buildAxis, formatChartValue, formatTick, getChartFont, measureTextPx } from "./axes.ts";
 import { formatBarLabel, wrapLabel } from "./label-lines.ts";
-import { formatChartValue, formatTick, getSlotColour } from "./lines.ts";
+import { getSlotColour } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
 
 export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData<"bar"> {
@@ -36,7 +36,7 @@ export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartO
     color: theme.muted,
     maxRotation: 0,
     autoSkipPadding: 12,
-    callback: (value: number | string) => formatTick(Number(value), y),
+    callback: (value: number | string) => formatTick(value, y),
   };
   const highest = Math.max(...bars.map((bar) => Math.max(bar.high, bar.predicted ?? 0)));
   const label = (item: { dataIndex: number }) => {
@@ -143,7 +143,7 @@ export function buildHeatOptions(liveChart: LiveChart, theme: ChartTheme): Chart
     const isDecade = (value: number) => Math.abs(Math.log10(value) % 1) < 1e-6;
     scale.ticks = scale.ticks.filter(({ value }) => isDecade(value));
   };
-  const callback = (value: number | string) => formatTick(Number(value), "nanoseconds");
+  const callback = (value: number | string) => formatTick(value, "nanoseconds");
   return {
     animation: false,
     maintainAspectRatio: false,

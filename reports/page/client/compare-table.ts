@@ -8,8 +8,8 @@ import { restoreSamples, type Samples } from "../../analysis/statistics/noise.ts
 import { rank } from "../../analysis/statistics/ranking.ts";
 import { ABSENT, formatDigits } from "../../format.ts";
 import { describeVerdict, formatInterval } from "../../text/comparison-text.ts";
-import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
-import { formatChartValue } from "./lines.ts";
+import type { ChartUnit, CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
+import { formatChartValue } from "./axes.ts";
 import type { LiveChart } from "./page.ts";
 
 /**
@@ -90,7 +90,7 @@ function toSamples([runs, overheadFactor]: ComparedValues, modelError = 0): Samp
 }
 
 /** Returns the median and the range: `12.3 k (12.1 k to 12.6 k)`. */
-function describeValues(values: ComparedValues, unit: string): string {
+function describeValues(values: ComparedValues, unit: ChartUnit): string {
   const samples = toSamples(values);
   if (samples.size === 0) return ABSENT;
   const format = (value: number) =>

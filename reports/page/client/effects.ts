@@ -3,8 +3,14 @@
 
 import type { ChartOptions, Scale } from "chart.js";
 import type { Bar, BarChart, ChartTheme } from "../chart-spec.ts";
-import { buildAxis, getChartFont, measureTextPx, placeTicks } from "./axes.ts";
-import { formatChartValue, formatTick } from "./lines.ts";
+import {
+  buildAxis,
+  formatChartValue,
+  formatTick,
+  getChartFont,
+  measureTextPx,
+  placeTicks,
+} from "./axes.ts";
 import type { LiveChart } from "./page.ts";
 
 /** An interval that reaches further than this factor beyond all ratios is cut off at the edge. */
@@ -29,7 +35,7 @@ export function buildEffectOptions(
   const highest = Math.max(1.18, ...bars.map(({ high }) => high));
   const min = Math.max(lowest, Math.min(...values) / REACH_MAX) / 1.05;
   const max = Math.min(highest, Math.max(...values) * REACH_MAX) * 1.05;
-  const format = (value: number | string) => formatTick(Number(value), "times");
+  const format = (value: number | string) => formatTick(value, "times");
   const steps = max / min > 300 ? [1] : max / min > 4 ? [1, 2, 5] : [1, 1.2, 1.5, 2, 3, 5, 7, 8];
   const ticks = [-4, -3, -2, -1, 0, 1, 2, 3]
     .flatMap((power) => steps.map((step) => Number(`${step}e${power}`)))

@@ -11,7 +11,7 @@
 
 import type { ChartDataset, ChartEvent, InteractionItem, Point, PointStyle, Scale } from "chart.js";
 import type { ChartTheme, Lane, LineChart, OutageStep } from "../chart-spec.ts";
-import { measureTextPx } from "./axes.ts";
+import { formatTick, measureTextPx } from "./axes.ts";
 import { shortenText } from "./label-lines.ts";
 import type { Axis, LiveChart } from "./page.ts";
 
@@ -50,13 +50,9 @@ export function formatMarkTooltip(lane: Lane, index: number): string[] {
     number,
     number,
   ];
-  const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let step = 0;
-  while (step < 4 && bytes >= 1000 * 1024 ** step) step++;
-  const size = bytes / 1024 ** step;
   const lines = [count > 1 ? `${lane.label}, ${count} events` : lane.label];
   if (lane.details[index] !== "") lines.push(lane.details[index]!);
-  if (bytes >= 0) lines.push(`${Number(size.toPrecision(3))} ${units[step]} read and written`);
+  if (bytes >= 0) lines.push(`${formatTick(bytes, "bytes")} read and written`);
   lines.push(busyMs >= 0 ? `took ${Number(busyMs.toPrecision(3))} ms` : "still running at the end");
   lines.push(`from ${start.toFixed(3)} s to ${end.toFixed(3)} s`);
   return lines;

@@ -1,5 +1,5 @@
 // Data, axes, legends and tooltips of line charts, as Chart.js expects them. A `curve` plots a
-// metric against the load, and a `sweep` plots it against a varied setting. A `slot` is a store's
+// metric against commits, and a `sweep` plots it against a varied setting. A `slot` is a store's
 // index in the colour palette; it is negative for lines that belong to no store.
 
 import type {
@@ -13,7 +13,7 @@ import type {
   TooltipItem,
 } from "chart.js";
 import type { ChartSeries, ChartTheme, ChartUnit, LineChart } from "../chart-spec.ts";
-import { buildAxis, measureTextPx, placeTicks } from "./axes.ts";
+import { buildAxis, formatChartValue, formatTick, measureTextPx, placeTicks } from "./axes.ts";
 import { drawKeySymbol, type KeyEntry, type KeySymbol, listKeyEntries } from "./key.ts";
 import { formatSeriesLabel, shortenText } from "./label-lines.ts";
 import {
@@ -25,39 +25,6 @@ import {
   LANES_INTERACTION_MODE,
 } from "./lanes.ts";
 import { type Axis, Chart, type LiveChart } from "./page.ts";
-
-/** Formats a value as the tables do, with three significant digits and a unit. */
-export function formatChartValue(value: number, y: string): string {
-  const size = Math.abs(value);
-  if (y === "percent") return `${Number(value.toPrecision(3))} %`;
-  const suffixes: Record<string, string[]> = {
-    rate: ["", " k", " M", " G"],
-    times: ["", " k", " M", " G"],
-    count: ["", " k", " M", " G"],
-    nanoseconds: [" ns", " µs", " ms", " s"],
-    bytes: [" B", " KiB", " MiB", " GiB"],
-  };
-  const units = suffixes[y]!;
-  const base = y === "bytes" ? 1024 : 1000;
-  let step = 0;
-  while (step < 3 && size >= 0.9995 * base ** (step + 1)) step++;
-  const scaled = value / base ** step;
-  const magnitude = Math.abs(scaled);
-  const decimals = magnitude >= 99.95 || magnitude === 0 ? 0 : magnitude >= 9.995 ? 1 : 2;
-  return scaled.toFixed(decimals) + units[step];
-}
-
-/** Formats a value for an axis tick, without trailing zeros. */
-export function formatTick(value: number, y: string): string {
-  return formatChartValue(value, y).replace(/\.0+(?= |$)|(\.\d*[1-9])0+(?= |$)/, "$1");
-}
-
-/**
- * Formats an x value of a curve. If the axis has named values, positions between them get no label.
- */
-function formatCurveX({ xLabels }: LineChart, x: number): string {
-  return xLabels === undefined ? formatTick(x, "rate") : (xLabels[x - 1] ?? "");
-}
 
 /** Formats an x value of a sweep. */
 export function formatSweepX({ xScale }: LineChart, x: number): string {
@@ -170,7 +137,7 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
         color: theme.muted,
         maxRotation: 0,
         autoSkipPadding: 16,
-        callback: (value) => formatCurveX(spec, Number(value)),
+        callback: (value) => spec.xLabels![Number(value) - 1] ?? "",
       },
     });
   }
@@ -271,7 +238,7 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
       ...(unit === "bytes" && !live.yLog ? { stepSize } : {}),
       ...(unit === "count" && spec.stack ? { precision: 0 } : {}),
       color: theme.muted,
-      callback: (value) => formatTick(Number(value), unit),
+      callback: (value) => formatTick(value, unit),
       maxTicksLimit: 12,
       // A percentage axis extends to 104 %, which must not get a tick.
       includeBounds: unit !== "percent",
@@ -309,9 +276,8 @@ export function buildLineOptions(live: LiveChart, theme: ChartTheme): ChartOptio
   const spec = live.spec as LineChart;
   const title = (items: TooltipItem<"line">[]) => {
     const x = items[0]?.parsed.x ?? 0;
-    if (spec.xLabels !== undefined) return formatCurveX(spec, x);
+    if (spec.xLabels !== undefined) return spec.xLabels[x - 1];
     if (spec.xScale !== undefined) return `${spec.x}: ${formatSweepX(spec, x)}`;
-    if (spec.kind === "curve") return `${formatChartValue(x, "rate")} ops/s`;
     return spec.kind === "time" ? `${x.toFixed(1)} s` : formatPercentileTick(x);
   };
   const label = ({ dataset, datasetIndex, dataIndex, parsed }: TooltipItem<"line">) => {

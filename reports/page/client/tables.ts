@@ -3,9 +3,10 @@
 
 import { labelProblems } from "../../text/wrong-work.ts";
 import type { BarChart, ChartSeries, ChartUnit, LineChart } from "../chart-spec.ts";
+import { formatChartValue } from "./axes.ts";
 import { buildComparisonRows } from "./compare-table.ts";
 import { formatBarLabel } from "./label-lines.ts";
-import { formatChartValue, getPointRange, getShownUnit } from "./lines.ts";
+import { getPointRange, getShownUnit } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
 
 /** Rows of cells. The first row is the header, and the first cell of each row is its title. */
@@ -100,21 +101,19 @@ function buildPointRows(spec: LineChart, shown: readonly ChartSeries[]): TableRo
   const isTime = spec.kind === "time";
   const length = Math.max(0, ...shown.map(({ points }) => points.length / 2));
   const formatAnnotation = (
-    { warmupEnd = 0, knee, changesAt }: ChartSeries,
+    { warmupEnd = 0, changesAt }: ChartSeries,
     index: number,
     x: number,
   ) => {
     if (isTime && x <= warmupEnd) return ", warm-up";
-    if (changesAt?.includes(index)) return ", change point";
-    return knee === index ? ", knee" : "";
+    return changesAt?.includes(index) ? ", change point" : "";
   };
   const formatCell = (line: ChartSeries, index: number) => {
     const { points } = line;
     const x = points[2 * index];
     const y = points[2 * index + 1];
     if (x === undefined || y === undefined) return "–";
-    const rate = spec.xLabels?.[x - 1] ?? formatChartValue(x, "rate");
-    const position = isTime ? `${x.toFixed(1)} s` : rate;
+    const position = isTime ? `${x.toFixed(1)} s` : spec.xLabels![x - 1];
     return `${formatChartValue(y, spec.y)} at ${position}${formatAnnotation(line, index, x)}`;
   };
   const lines = Array.from({ length }, (_, index) => {

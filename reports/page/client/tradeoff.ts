@@ -8,8 +8,7 @@
 
 import type { ChartConfiguration, ChartDataset, Point, Scale, TooltipItem } from "chart.js";
 import type { ChartTheme, TradeoffChart, TradeoffPoint } from "../chart-spec.ts";
-import { buildAxis } from "./axes.ts";
-import { formatChartValue, formatTick } from "./lines.ts";
+import { buildAxis, formatChartValue, formatTick } from "./axes.ts";
 import { type Axis, Chart, type LiveChart } from "./page.ts";
 import { type LabelBox, placeLabels } from "./place-labels.ts";
 
@@ -67,7 +66,7 @@ function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: Ch
   const lowest = Math.min(...values);
   const highest = Math.max(...values);
   const callback = (value: number | string) => {
-    return value === 0 ? "0" : formatTick(Number(value), "nanoseconds");
+    return value === 0 ? "0" : formatTick(value, "nanoseconds");
   };
   if (highest < 10 * lowest) {
     const ticks = { color: theme.muted, callback, maxTicksLimit: 6 };
