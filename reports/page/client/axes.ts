@@ -52,7 +52,8 @@ export function buildAxis(theme: ChartTheme, title: string, overrides: Axis): Ax
     title: titleOptions,
     beforeFit: fitTitle,
     ...overrides,
-  };
+    ticks: { color: theme.muted, maxRotation: 0, ...overrides?.ticks },
+  } as Axis;
 }
 
 function fitTitle(scale: Scale): void {
@@ -78,7 +79,14 @@ function fitTitle(scale: Scale): void {
  * Puts ticks at those of the ascending `values` whose labels do not overlap. Chart.js can skip
  * ticks itself, but it assumes that they are evenly spaced.
  */
-export function placeTicks(
+export function buildFixedTicks(values: readonly number[], format: (value: number) => string) {
+  return {
+    ticks: { autoSkip: false, callback: (value: number | string) => format(Number(value)) },
+    afterBuildTicks: (scale: Scale) => placeTicks(scale, values, format),
+  };
+}
+
+function placeTicks(
   scale: Scale,
   values: readonly number[],
   format: (value: number) => string,

@@ -32,12 +32,7 @@ export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData
 export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartOptions<"bar"> {
   const { bars, y, axis: title } = liveChart.spec as BarChart;
   const format = (value: number) => formatChartValue(value, y);
-  const ticks = {
-    color: theme.muted,
-    maxRotation: 0,
-    autoSkipPadding: 12,
-    callback: (value: number | string) => formatTick(value, y),
-  };
+  const ticks = { autoSkipPadding: 12, callback: (value: number | string) => formatTick(value, y) };
   const highest = Math.max(...bars.map((bar) => Math.max(bar.high, bar.predicted ?? 0)));
   const label = (item: { dataIndex: number }) => {
     const { value, low, high, predicted } = bars[item.dataIndex]!;
@@ -59,8 +54,6 @@ export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartO
   };
   return {
     indexAxis: "y",
-    animation: false,
-    maintainAspectRatio: false,
     layout: { padding: { right: 8 } },
     scales: {
       x: buildAxis(theme, title, { min: 0, afterDataLimits, ticks }),
@@ -138,27 +131,23 @@ export function buildHeatData(theme: ChartTheme): ChartData<"line"> {
 export function buildHeatOptions(liveChart: LiveChart, theme: ChartTheme): ChartOptions<"line"> {
   const { firstBand, lastBand, bandsPerDecade } = liveChart.spec as HeatChart;
   const { edges } = getShownHeatMap(liveChart);
-  const ticks = { color: theme.muted, maxRotation: 0 };
   const keepDecadeTicks = (scale: Scale) => {
     const isDecade = (value: number) => Math.abs(Math.log10(value) % 1) < 1e-6;
     scale.ticks = scale.ticks.filter(({ value }) => isDecade(value));
   };
   const callback = (value: number | string) => formatTick(value, "nanoseconds");
   return {
-    animation: false,
-    maintainAspectRatio: false,
     scales: {
       x: buildAxis(theme, "seconds since the start of the run", {
         type: "linear",
         min: 0,
-        max: edges[edges.length - 1],
-        ticks,
+        max: edges.at(-1),
       }),
       y: buildAxis(theme, "latency", {
         type: "logarithmic",
         min: 10 ** (firstBand / bandsPerDecade),
         max: 10 ** ((lastBand + 1) / bandsPerDecade),
-        ticks: { color: theme.muted, callback, autoSkip: false },
+        ticks: { callback, autoSkip: false },
         afterBuildTicks: keepDecadeTicks,
       }),
     },

@@ -28,6 +28,8 @@ import { buildTradeoffContent, drawTradeoff } from "./tradeoff.ts";
 
 Chart.defaults.font.family = "system-ui, sans-serif";
 Chart.defaults.font.size = 12;
+Chart.defaults.animation = false;
+Chart.defaults.maintainAspectRatio = false;
 Chart.Interaction.modes[LANES_INTERACTION_MODE] = findTooltipItems;
 
 /**

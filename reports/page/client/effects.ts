@@ -5,11 +5,11 @@ import type { ChartOptions, Scale } from "chart.js";
 import type { Bar, BarChart, ChartTheme } from "../chart-spec.ts";
 import {
   buildAxis,
+  buildFixedTicks,
   formatChartValue,
   formatTick,
   getChartFont,
   measureTextPx,
-  placeTicks,
 } from "./axes.ts";
 import type { LiveChart } from "./page.ts";
 
@@ -35,7 +35,6 @@ export function buildEffectOptions(
   const highest = Math.max(1.18, ...bars.map(({ high }) => high));
   const min = Math.max(lowest, Math.min(...values) / REACH_MAX) / 1.05;
   const max = Math.min(highest, Math.max(...values) * REACH_MAX) * 1.05;
-  const format = (value: number | string) => formatTick(value, "times");
   const steps = max / min > 300 ? [1] : max / min > 4 ? [1, 2, 5] : [1, 1.2, 1.5, 2, 3, 5, 7, 8];
   const ticks = [-4, -3, -2, -1, 0, 1, 2, 3]
     .flatMap((power) => steps.map((step) => Number(`${step}e${power}`)))
@@ -44,8 +43,7 @@ export function buildEffectOptions(
     type: "logarithmic",
     min,
     max,
-    ticks: { color: theme.muted, maxRotation: 0, autoSkip: false, callback: format },
-    afterBuildTicks: (scale: Scale) => placeTicks(scale, ticks, format),
+    ...buildFixedTicks(ticks, (value) => formatTick(value, "times")),
     // Reserves the column in which `drawEffects` writes the ratios and their verdicts.
     afterFit: (scale: Scale) => {
       const texts = bars.map((bar) => describeEffect(bar, scale.chart.width));

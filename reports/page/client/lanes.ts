@@ -147,9 +147,6 @@ function findPointsAt(chart: LiveChart["chart"], x: number): InteractionItem[] {
   return items;
 }
 
-/** The width of one character in a lane label. */
-const LANE_CHAR_WIDTH_PX = 8.5;
-
 /** Makes the left margin independent of the labels, so that the plots of a stack are aligned. */
 function setStackMargin(scale: Scale): void {
   scale.width = getStackMarginPx(scale);
@@ -172,9 +169,7 @@ export function buildLaneScales(live: LiveChart, theme: ChartTheme, y: Axis): Re
     const { label } = lanes[Number(index)]!;
     // The name of a store may differ from others at either end.
     const fits = (text: string) => measureTextPx(this.ctx, text) <= getStackMarginPx(this) - 6;
-    if (stack !== undefined) return shortenText(label, fits);
-    const charsMax = Math.min(26, Math.floor(this.chart.width / 4 / LANE_CHAR_WIDTH_PX));
-    return label.length > charsMax ? `${label.slice(0, charsMax - 1)}…` : label;
+    return shortenText(label, fits);
   }
   return {
     y: { ...y, ...margin, stack: group, stackWeight: plotPx },

@@ -13,7 +13,7 @@ import type {
   TooltipItem,
 } from "chart.js";
 import type { ChartSeries, ChartTheme, ChartUnit, LineChart } from "../chart-spec.ts";
-import { buildAxis, formatChartValue, formatTick, measureTextPx, placeTicks } from "./axes.ts";
+import { buildAxis, buildFixedTicks, formatChartValue, formatTick, measureTextPx } from "./axes.ts";
 import { drawKeySymbol, type KeyEntry, type KeySymbol, listKeyEntries } from "./key.ts";
 import { formatSeriesLabel, shortenText } from "./label-lines.ts";
 import {
@@ -124,7 +124,7 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
       type: "linear",
       min: 0,
       ...(stack && { max: stack.xMax }),
-      ticks: { color: theme.muted, maxRotation: 0, includeBounds: stack === undefined },
+      ticks: { includeBounds: stack === undefined },
     });
   }
   if (live.spec.kind === "sweep") return buildSweepAxis(live.spec, theme);
@@ -133,12 +133,7 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
     return buildAxis(theme, spec.x!, {
       type: "linear",
       min: 0,
-      ticks: {
-        color: theme.muted,
-        maxRotation: 0,
-        autoSkipPadding: 16,
-        callback: (value) => spec.xLabels![Number(value) - 1] ?? "",
-      },
+      ticks: { autoSkipPadding: 16, callback: (value) => spec.xLabels![Number(value) - 1] ?? "" },
     });
   }
   let last = 10;
@@ -150,13 +145,7 @@ function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
     type: "logarithmic",
     min: 1,
     max: last,
-    ticks: {
-      color: theme.muted,
-      maxRotation: 0,
-      autoSkip: false,
-      callback: (x) => formatPercentileTick(Number(x)),
-    },
-    afterBuildTicks: (scale: Scale) => placeTicks(scale, tickPositions, formatPercentileTick),
+    ...buildFixedTicks(tickPositions, formatPercentileTick),
   });
 }
 
@@ -166,18 +155,11 @@ function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   const first = ticks[0]!;
   const last = ticks.at(-1)!;
   const margin = isLog ? (last / first) ** 0.04 : (last - first) * 0.04;
-  const format = (value: number | string) => texts[ticks.indexOf(Number(value))] ?? "";
   return buildAxis(theme, x!, {
     type: isLog ? "logarithmic" : "linear",
     min: isLog ? first / margin : first - margin,
     max: isLog ? last * margin : last + margin,
-    ticks: {
-      color: theme.muted,
-      maxRotation: 0,
-      autoSkip: false,
-      callback: format,
-    },
-    afterBuildTicks: (scale: Scale) => placeTicks(scale, ticks, format),
+    ...buildFixedTicks(ticks, (value) => texts[ticks.indexOf(value)]!),
   });
 }
 
@@ -237,7 +219,6 @@ function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
     ticks: {
       ...(unit === "bytes" && !live.yLog ? { stepSize } : {}),
       ...(unit === "count" && spec.stack ? { precision: 0 } : {}),
-      color: theme.muted,
       callback: (value) => formatTick(value, unit),
       maxTicksLimit: 12,
       // A percentage axis extends to 104 %, which must not get a tick.
@@ -289,10 +270,8 @@ export function buildLineOptions(live: LiveChart, theme: ChartTheme): ChartOptio
     return `${dataset.label}: ${format(parsed.y!)}${range}`;
   };
   return {
-    animation: false,
     parsing: false,
     normalized: spec.kind !== "curve",
-    maintainAspectRatio: false,
     spanGaps: spec.kind !== "sweep",
     // With "x", Chart.js searches points by binary search, but those of a curve are not sorted.
     interaction: { mode: "nearest", axis: spec.kind === "curve" ? "xy" : "x", intersect: false },

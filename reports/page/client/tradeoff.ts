@@ -69,7 +69,7 @@ function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: Ch
     return value === 0 ? "0" : formatTick(value, "nanoseconds");
   };
   if (highest < 10 * lowest) {
-    const ticks = { color: theme.muted, callback, maxTicksLimit: 6 };
+    const ticks = { callback, maxTicksLimit: 6 };
     return buildAxis(theme, axis, { type: "linear", min: 0, suggestedMax: 1.2 * highest, ticks });
   }
   // The margins leave room for the labels of settings with the same latency.
@@ -79,7 +79,7 @@ function buildLatencyAxis({ points, p99LimitNs, axis }: TradeoffChart, theme: Ch
     type: "logarithmic",
     min: lowest / margin,
     max: highest * margin ** 1.6,
-    ticks: { color: theme.muted, callback, autoSkip: false },
+    ticks: { callback, autoSkip: false },
     afterBuildTicks: (scale: Scale) => {
       scale.ticks = scale.ticks.filter(({ value }) => digits.test(value.toExponential()));
     },
@@ -109,9 +109,7 @@ export function buildTradeoffContent(spec: TradeoffChart, theme: ChartTheme): Ch
     min,
     max,
     ticks: {
-      color: theme.muted,
       autoSkip: false,
-      maxRotation: 0,
       font: ({ chart }: { chart: { width: number } }) => ({ size: chooseLabelSizePx(chart) }),
       callback: (value: number | string) => ticks.get(Number(value)),
     },
@@ -127,8 +125,6 @@ export function buildTradeoffContent(spec: TradeoffChart, theme: ChartTheme): Ch
     onClick: () => {},
   } as const;
   const options = {
-    animation: false,
-    maintainAspectRatio: false,
     scales: { x, y: buildLatencyAxis(spec, theme) },
     plugins: { legend, tooltip: { callbacks: { label: formatPointTooltip } } },
   };
