@@ -141,6 +141,7 @@ const CLIENT_MODULES = [
   new URL("./client/page.ts", import.meta.url),
   new URL("./client/label-lines.ts", import.meta.url),
   new URL("./client/axes.ts", import.meta.url),
+  new URL("./client/shapes.ts", import.meta.url),
   new URL("./client/key.ts", import.meta.url),
   new URL("./client/lanes.ts", import.meta.url),
   new URL("./client/lines.ts", import.meta.url),

@@ -5,8 +5,8 @@ import type { ChartData, ChartOptions, Scale } from "chart.js";
 import type { BarChart, ChartTheme, HeatChart, HeatMap } from "../chart-spec.ts";
 import { buildAxis, formatChartValue, formatTick, getChartFont, measureTextPx } from "./axes.ts";
 import { formatBarLabel, wrapLabel } from "./label-lines.ts";
-import { getSlotColour } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
+import { drawLine, drawShape, getSlotColour } from "./shapes.ts";
 
 export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData<"bar"> {
   const { bars, title, margin } = liveChart.spec as BarChart;
@@ -86,28 +86,15 @@ export function drawBarMarks(liveChart: LiveChart, theme: ChartTheme): void {
     const y = element.y;
     const from = toPixel(bar.low);
     const to = toPixel(bar.high);
-    ctx.beginPath();
     if (bar.high > bar.low) {
-      ctx.moveTo(from, y);
-      ctx.lineTo(to, y);
-      for (const x of [from, to]) {
-        ctx.moveTo(x, y - 5);
-        ctx.lineTo(x, y + 5);
-      }
+      drawLine(ctx, from, y, to, y);
+      for (const x of [from, to]) drawLine(ctx, x, y - 5, x, y + 5);
     }
-    ctx.stroke();
     let end = Math.max(to, element.x);
     if (bar.predicted !== undefined) {
       const x = toPixel(bar.predicted);
-      ctx.fillStyle = theme.background;
-      ctx.beginPath();
-      ctx.moveTo(x, y - 6);
-      ctx.lineTo(x + 6, y);
-      ctx.lineTo(x, y + 6);
-      ctx.lineTo(x - 6, y);
-      ctx.lineTo(x, y - 6);
-      ctx.fill();
-      ctx.stroke();
+      const colours = { stroke: theme.text, fill: theme.background };
+      drawShape(ctx, { pointStyle: "rectRot", radius: 6, ...colours }, { x, y });
       end = Math.max(end, x + 6);
     }
     ctx.fillStyle = theme.text;

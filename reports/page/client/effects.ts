@@ -12,6 +12,7 @@ import {
   measureTextPx,
 } from "./axes.ts";
 import type { LiveChart } from "./page.ts";
+import { drawLine } from "./shapes.ts";
 
 /** An interval that reaches further than this factor beyond all ratios is cut off at the edge. */
 const REACH_MAX = 3;
@@ -61,19 +62,13 @@ export function drawEffects({ spec, chart }: LiveChart, theme: ChartTheme): void
   const toPixel = (value: number) => {
     return Math.min(right, Math.max(left, scales.x!.getPixelForValue(value)));
   };
-  const drawLine = (fromX: number, fromY: number, toX: number, toY: number) => {
-    ctx.beginPath();
-    ctx.moveTo(fromX, fromY);
-    ctx.lineTo(toX, toY);
-    ctx.stroke();
-  };
   ctx.save();
   const bandLeft = toPixel(1 / (1 + margin));
   ctx.fillStyle = theme.grid;
   ctx.fillRect(bandLeft, top, toPixel(1 + margin) - bandLeft, bottom - top);
   ctx.strokeStyle = theme.muted;
   ctx.lineWidth = 1;
-  drawLine(toPixel(1), top, toPixel(1), bottom);
+  drawLine(ctx, toPixel(1), top, toPixel(1), bottom);
   ctx.font = getChartFont();
   ctx.textBaseline = "middle";
   ctx.textAlign = "left";
@@ -83,7 +78,7 @@ export function drawEffects({ spec, chart }: LiveChart, theme: ChartTheme): void
     const colour = bar.isFaint ? theme.muted : theme.palette[0]!;
     ctx.strokeStyle = colour;
     ctx.lineWidth = bar.isFaint ? 1 : 2.5;
-    drawLine(toPixel(bar.low), y, toPixel(bar.high), y);
+    drawLine(ctx, toPixel(bar.low), y, toPixel(bar.high), y);
     ctx.fillStyle = bar.isFaint ? theme.background : colour;
     ctx.beginPath();
     ctx.arc(toPixel(bar.value), y, 3.5, 0, 2 * Math.PI);

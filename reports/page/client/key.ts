@@ -3,7 +3,8 @@
 
 import type { PointStyle } from "chart.js";
 import type { ChartSeries, ChartSpec, ChartTheme, Lane } from "../chart-spec.ts";
-import { Chart, type LiveChart } from "./page.ts";
+import type { LiveChart } from "./page.ts";
+import { drawShape, getSlotColour } from "./shapes.ts";
 
 const KEY_SYMBOLS = {
   fault: { text: "fault", pointStyle: "triangle", rotation: 180 },
@@ -41,15 +42,11 @@ export function drawKeySymbol(
   ctx: CanvasRenderingContext2D,
   theme: ChartTheme,
   symbol: KeySymbol,
-  { x, y }: { x: number; y: number },
+  at: { x: number; y: number },
   colour = theme.text,
 ): void {
-  ctx.save();
-  ctx.strokeStyle = colour;
-  ctx.fillStyle = symbol === "current" ? theme.background : colour;
-  ctx.lineWidth = 1.5;
-  Chart.helpers.drawPoint(ctx, { ...KEY_SYMBOLS[symbol], radius: 4.5, borderWidth: 1.5 }, x, y);
-  ctx.restore();
+  const fill = symbol === "current" ? theme.background : colour;
+  drawShape(ctx, { ...KEY_SYMBOLS[symbol], radius: 4.5, stroke: colour, fill }, at);
 }
 
 /** Draws each mark as a dashed line through the plot, with its symbol at the top. */
@@ -59,7 +56,7 @@ export function drawFaultMarks({ spec, chart }: LiveChart, theme: ChartTheme): v
   for (const { step, times } of spec.faultMarks ?? []) {
     for (const { seconds, slot } of times) {
       if (seconds > scales.x!.max) continue;
-      const colour = slot < 0 ? theme.text : theme.palette[slot % theme.palette.length]!;
+      const colour = slot < 0 ? theme.text : getSlotColour(theme, slot);
       const x = scales.x!.getPixelForValue(seconds);
       ctx.save();
       ctx.fillStyle = colour;

@@ -14,6 +14,7 @@ import type { ChartTheme, Lane, LineChart, OutageStep } from "../chart-spec.ts";
 import { formatTick, measureTextPx } from "./axes.ts";
 import { shortenText } from "./label-lines.ts";
 import type { Axis, LiveChart } from "./page.ts";
+import { getSlotColour } from "./shapes.ts";
 
 export function getShownLanes(live: LiveChart): Lane[] {
   const { lanes } = live.spec as LineChart;
@@ -23,7 +24,7 @@ export function getShownLanes(live: LiveChart): Lane[] {
 }
 
 function getLaneColour(theme: ChartTheme, { kind, outages }: Lane): string {
-  if (outages !== undefined) return theme.palette[outages.slot % theme.palette.length]!;
+  if (outages !== undefined) return getSlotColour(theme, outages.slot);
   return Object.hasOwn(theme.events, kind) ? theme.events[kind]! : theme.muted;
 }
 

@@ -25,6 +25,7 @@ import {
   LANES_INTERACTION_MODE,
 } from "./lanes.ts";
 import { type Axis, Chart, type LiveChart } from "./page.ts";
+import { drawLine, drawShape, getSlotColour } from "./shapes.ts";
 
 /** Formats an x value of a sweep. */
 export function formatSweepX({ xScale }: LineChart, x: number): string {
@@ -41,10 +42,6 @@ function formatPercentileTick(x: number): string {
   const percent = 100 * (1 - 1 / x);
   const decimals = Math.max(0, Math.ceil(Math.log10(x) - 2 - 1e-9));
   return `${Number(percent.toFixed(Math.max(decimals, percent < 90 ? 1 : decimals)))} %`;
-}
-
-export function getSlotColour(theme: ChartTheme, slot: number): string {
-  return slot < 0 ? theme.muted : theme.palette[slot % theme.palette.length]!;
 }
 
 export function getShownSeries(live: LiveChart): ChartSeries[] {
@@ -373,14 +370,8 @@ export function drawRanges(live: LiveChart, theme: ChartTheme): void {
       if (low === high || line.gapsAt?.includes(i)) continue;
       const xPixel = x.getPixelForValue(line.points[2 * i]!);
       const ends = [y.getPixelForValue(low!), y.getPixelForValue(high!)] as const;
-      ctx.beginPath();
-      ctx.moveTo(xPixel, ends[0]);
-      ctx.lineTo(xPixel, ends[1]);
-      for (const end of ends) {
-        ctx.moveTo(xPixel - 3, end);
-        ctx.lineTo(xPixel + 3, end);
-      }
-      ctx.stroke();
+      drawLine(ctx, xPixel, ends[0], xPixel, ends[1]);
+      for (const end of ends) drawLine(ctx, xPixel - 3, end, xPixel + 3, end);
     }
   });
   ctx.restore();
@@ -409,14 +400,10 @@ export function drawMarker(
   ctx: CanvasRenderingContext2D,
   theme: ChartTheme,
   slot: number,
-  { x, y }: { x: number; y: number },
+  at: { x: number; y: number },
 ): void {
   const { style, rotation, isHollow } = getMarker(slot);
-  ctx.save();
-  ctx.strokeStyle = getSlotColour(theme, slot);
-  ctx.fillStyle = isHollow ? theme.background : getSlotColour(theme, slot);
-  ctx.lineWidth = 1.5;
-  const point = { pointStyle: style, rotation, radius: 3.5, borderWidth: 1.5 };
-  Chart.helpers.drawPoint(ctx, point, x, y);
-  ctx.restore();
+  const stroke = getSlotColour(theme, slot);
+  const fill = isHollow ? theme.background : stroke;
+  drawShape(ctx, { pointStyle: style, rotation, radius: 3.5, stroke, fill }, at);
 }

@@ -14,8 +14,9 @@ import { buildChartConfig, createLiveChart } from "./drawing.ts";
 import { drawKeySymbol, type KeyEntry } from "./key.ts";
 import { formatBarLabel, shortenText, wrapText } from "./label-lines.ts";
 import { getDatasetLane, getShownLanes } from "./lanes.ts";
-import { DASH_PATTERNS, drawMarker, getShownKey, getSlotColour } from "./lines.ts";
+import { DASH_PATTERNS, drawMarker, getShownKey } from "./lines.ts";
 import { Chart, type LiveChart } from "./page.ts";
+import { drawLine, getSlotColour } from "./shapes.ts";
 
 type Context = CanvasRenderingContext2D;
 
@@ -206,10 +207,7 @@ function drawSample(
     Chart.helpers.drawPoint(ctx, { pointStyle: "rectRot", radius: 5, borderWidth: 1.3 }, x, y);
   } else {
     ctx.setLineDash(DASH_PATTERNS[sample]);
-    ctx.beginPath();
-    ctx.moveTo(x - SAMPLE_PX / 2 + 2, y);
-    ctx.lineTo(x + SAMPLE_PX / 2 - 2, y);
-    ctx.stroke();
+    drawLine(ctx, x - SAMPLE_PX / 2 + 2, y, x + SAMPLE_PX / 2 - 2, y);
   }
   ctx.restore();
   if (slot >= 0) drawMarker(ctx, theme, slot, { x, y });

@@ -11,6 +11,7 @@ import type { ChartTheme, TradeoffChart, TradeoffPoint } from "../chart-spec.ts"
 import { buildAxis, formatChartValue, formatTick } from "./axes.ts";
 import { type Axis, Chart, type LiveChart } from "./page.ts";
 import { type LabelBox, placeLabels } from "./place-labels.ts";
+import { drawLine } from "./shapes.ts";
 
 /** In the order of importance, which is also the order in which labels are placed. */
 const POINT_MARKS = {
@@ -179,21 +180,17 @@ function drawLimits(spec: TradeoffChart, chart: LiveChart["chart"], theme: Chart
     ctx.fillText(text, left, y);
     boxes.push({ left, right: left + width, top: y - 7, bottom: y + 7 });
   };
-  ctx.beginPath();
   if (p99LimitNs !== undefined) {
-    ctx.moveTo(area.left, top);
-    ctx.lineTo(area.right, top);
+    drawLine(ctx, area.left, top, area.right, top);
     drawText(`limit: ${formatTick(p99LimitNs, "nanoseconds")}`, area.right, top - 9);
     boxes.push({ left: area.left, right: area.right, top, bottom: top });
   }
   if (staleLimitPercent !== undefined) {
-    ctx.moveTo(right, area.top);
-    ctx.lineTo(right, area.bottom);
+    drawLine(ctx, right, area.top, right, area.bottom);
     const percent = formatChartValue(staleLimitPercent, "percent");
     const text = staleLimitPercent === 0 ? "no stale reads" : `${percent} stale`;
     drawText(`limit: ${text}`, right + 5, area.bottom - 9);
   }
-  ctx.stroke();
   ctx.setLineDash([]);
   return boxes;
 }
@@ -227,10 +224,7 @@ function drawPointLabels(
     const { text, font, colour } = anchors[index]!;
     const [from, to] = label.leader;
     const gap = Math.sign(to.x - from.x) * 2;
-    ctx.beginPath();
-    ctx.moveTo(from.x, from.y);
-    ctx.lineTo(to.x - gap, to.y);
-    ctx.stroke();
+    drawLine(ctx, from.x, from.y, to.x - gap, to.y);
     ctx.font = font;
     ctx.fillStyle = colour;
     ctx.fillText(text, label.left, to.y);
