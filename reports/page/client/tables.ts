@@ -6,7 +6,7 @@ import type { BarChart, ChartSeries, ChartUnit, LineChart } from "../chart-spec.
 import { formatChartValue } from "./axes.ts";
 import { buildComparisonRows } from "./compare-table.ts";
 import { formatBarLabel } from "./label-lines.ts";
-import { getPointRange, getShownUnit } from "./lines.ts";
+import { getPointRange, getShownSeries, getShownUnit } from "./lines.ts";
 import type { LiveChart } from "./page.ts";
 
 /** Rows of cells. The first row is the header, and the first cell of each row is its title. */
@@ -16,24 +16,18 @@ type TableRows = string[][];
 export function fillTable(live: LiveChart): void {
   const container = document.getElementById(`${live.spec.id}-table`);
   if (container === null || container.parentElement!.matches("details:not([open])")) return;
+  container.replaceChildren(createTable(buildRows(live)));
+}
+
+function buildRows(live: LiveChart): TableRows {
   const { spec } = live;
-  if (spec.kind === "heat" || spec.kind === "tradeoff") return;
-  if (spec.kind === "compare") {
-    container.replaceChildren(createTable(buildComparisonRows(live)));
-    return;
-  }
-  if (spec.kind === "bars") {
-    const rows = spec.margin === undefined ? buildBarRows(spec) : buildEffectRows(spec);
-    container.replaceChildren(createTable(rows));
-    return;
-  }
-  const shown = (spec.views[live.chosen.join(",")] ?? []).map((index) => spec.series[index]!);
-  if (spec.kind === "sweep") {
-    container.replaceChildren(createTable(buildSweepRows(spec, shown, getShownUnit(live))));
-    return;
-  }
-  const buildRows = spec.kind === "percentiles" ? buildPercentileRows : buildPointRows;
-  container.replaceChildren(createTable(buildRows(spec, shown)));
+  if (spec.kind === "heat" || spec.kind === "tradeoff") return [];
+  if (spec.kind === "compare") return buildComparisonRows(live);
+  if (spec.kind === "bars")
+    return (spec.margin === undefined ? buildBarRows : buildEffectRows)(spec);
+  const shown = getShownSeries(live);
+  if (spec.kind === "sweep") return buildSweepRows(spec, shown, getShownUnit(live));
+  return (spec.kind === "percentiles" ? buildPercentileRows : buildPointRows)(spec, shown);
 }
 
 function buildBarRows({ bars, y, subject = "Store" }: BarChart): TableRows {
@@ -123,22 +117,16 @@ function buildPointRows(spec: LineChart, shown: readonly ChartSeries[]): TableRo
 }
 
 function createTable(lines: TableRows): HTMLElement {
-  const create = (name: string, scope?: string) => {
-    const element = document.createElement(name);
-    if (scope !== undefined) element.setAttribute("scope", scope);
-    return element;
-  };
-  const table = create("table");
+  const table = document.createElement("table");
   lines.forEach((texts, index) => {
-    const row = create("tr");
+    const row = table.insertRow();
     texts.forEach((text, column) => {
       const scope = index === 0 ? "col" : column === 0 ? "row" : undefined;
-      const cell = create(scope === undefined ? "td" : "th", scope);
-      if (index === 0 && column > 0) cell.setAttribute("class", "n");
+      const cell = row.appendChild(document.createElement(scope ? "th" : "td"));
+      if (scope) cell.scope = scope;
+      if (index === 0 && column > 0) cell.className = "n";
       cell.textContent = text;
-      row.append(cell);
     });
-    table.append(row);
   });
   return table;
 }

@@ -9,6 +9,11 @@ import {
   type Profile,
 } from "../../model/explanation.ts";
 import type { Result, Row } from "../../model/result.ts";
+import {
+  formatLocation,
+  listBusiestFunctions,
+  sumCpuNs,
+} from "../../text/explanation/explanation-text.ts";
 import { describeQuorumWaits } from "../../text/explanation/quorum-wait-text.ts";
 import { describeShortProfiles, describeSlowdowns } from "../../text/explanation/slowdown-text.ts";
 import {
@@ -19,12 +24,7 @@ import {
 import { html, type Markup, renderList, toScriptJson } from "../html/markup.ts";
 import { renderTable } from "../html/table.ts";
 import type { Spike, SpikeSpec } from "./explanation-spec.ts";
-import {
-  buildFlameSpec,
-  formatLocation,
-  renderColourLegend,
-  renderFlameGraph,
-} from "./flame-graph.ts";
+import { buildFlameSpec, renderColourLegend, renderFlameGraph } from "./flame-graph.ts";
 
 const FUNCTIONS_SHOWN = 10;
 /** With more explanations than this, their panels are initially collapsed. */
@@ -85,10 +85,6 @@ down, so their times differ from those elsewhere in this report.</p>
 ${[...benchmarks].map(([benchmark, same]) => renderLayerBars(benchmark, same))}
 ${entries.map((entry) => renderEntry(entry, isOpen, isSingle))}</section>`;
   return { markup, panelIds };
-}
-
-function sumCpuNs({ layerNs }: Profile): number {
-  return CPU_LAYERS.reduce((sum, layer) => sum + layerNs[layer], 0);
 }
 
 function renderLayerLegend(layers: readonly Layer[]): Markup {
@@ -164,17 +160,15 @@ its main cause. Click a spike, or use the arrow keys, to see its causes.</figcap
 <script type="application/json">${toScriptJson(spec)}</script></figure>`;
 }
 
-function renderFunctions({ functions, hasInlining }: Profile): Markup | undefined {
-  const working = functions.filter(({ layer, selfNs }) => layer !== "waiting" && selfNs > 0);
-  if (working.length === 0) return undefined;
-  const totalNs = working.reduce((sum, { selfNs }) => sum + selfNs, 0);
-  const rows = working.slice(0, FUNCTIONS_SHOWN).map((each) => {
+function renderFunctions(profile: Profile): Markup | undefined {
+  const rows = listBusiestFunctions(profile, FUNCTIONS_SHOWN).map((each) => {
     const origin = [formatLocation(each), LAYER_NAMES[each.layer]].filter(Boolean).join(" · ");
     const name = html`<span class="swatch layer-${each.layer}"></span>${each.name}
 <small>${origin}</small>`;
-    return [name, formatNanoseconds(each.selfNs), formatPercent(each.selfNs / totalNs)];
+    return [name, formatNanoseconds(each.selfNs), formatPercent(each.share)];
   });
-  const inlining = hasInlining
+  if (rows.length === 0) return undefined;
+  const inlining = profile.hasInlining
     ? "The time of an inlined function may be counted for its caller."
     : "Inlining was off.";
   const caption = `Without their callees. ${inlining}`;

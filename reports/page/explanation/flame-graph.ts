@@ -4,6 +4,7 @@
 // 93 kB minified, and d3-flame-graph 5.0.0 has 13 kB and needs eight d3 packages.
 
 import type { Profile, ProfiledFunction } from "../../model/explanation.ts";
+import { formatLocation } from "../../text/explanation/explanation-text.ts";
 import { html, type Markup, toScriptJson } from "../html/markup.ts";
 import type { FlameFrame, FlameFunction, FlameSpec } from "./explanation-spec.ts";
 
@@ -24,11 +25,6 @@ interface CallTree {
   readonly root: CallNode;
   cpuNs: number;
   tooDeepCount: number;
-}
-
-export function formatLocation({ file, line }: ProfiledFunction): string {
-  if (file === undefined) return "";
-  return line === undefined ? file : `${file}:${line}`;
 }
 
 /**

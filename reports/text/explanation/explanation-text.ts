@@ -1,8 +1,15 @@
 // Formats the findings of `--explain` for a terminal.
 
 import { formatNanoseconds } from "../../format.ts";
-import { type Explanation, LAYERS, type Layer, type Profile } from "../../model/explanation.ts";
+import {
+  type Explanation,
+  LAYERS,
+  type Layer,
+  type Profile,
+  type ProfiledFunction,
+} from "../../model/explanation.ts";
 import type { Result } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 import { toSingleLine } from "../layout/plain-text.ts";
 import { formatPlainTable, formatTable, type TextLine, withStyle } from "../layout/table.ts";
 import { describeQuorumWaits } from "./quorum-wait-text.ts";
@@ -48,7 +55,7 @@ function formatLayers(explanations: readonly Explanation[], width: number): Text
   const hasCluster = profiled.some(({ layerNs }) => layerNs.cluster > 0);
   const layers = LAYERS.filter((layer) => layer !== "cluster" || hasCluster);
   const rows = profiled.map(({ label, layerNs, hasNativeClients }) => {
-    const cpuNs = LAYERS.reduce((sum, layer) => sum + layerNs[layer], -layerNs.waiting);
+    const cpuNs = sumCpuNs({ layerNs });
     const cells = layers.map((layer) => {
       const isMeasured = !hasNativeClients || layer === "harness" || layer === "engine";
       return isMeasured ? formatNanoseconds(layerNs[layer]) : "–";
@@ -70,18 +77,29 @@ function formatDetails({ profile, tail, quorumWaits = [], notes }: Explanation):
   ];
 }
 
-function formatFunctions({ functions }: Profile): string[] {
-  const working = functions.filter(({ layer, selfNs }) => layer !== "waiting" && selfNs > 0);
-  const totalNs = working.reduce((sum, { selfNs }) => sum + selfNs, 0);
-  const shown = working.slice(0, FUNCTIONS_SHOWN);
+function formatFunctions(profile: Profile): string[] {
+  const shown = listBusiestFunctions(profile, FUNCTIONS_SHOWN);
   if (shown.length === 0) return [];
-  const rows = shown.map(({ selfNs }) => [
-    formatNanoseconds(selfNs),
-    formatShare(selfNs / totalNs),
-  ]);
+  const rows = shown.map(({ selfNs, share }) => [formatNanoseconds(selfNs), formatShare(share)]);
   const numbers = formatPlainTable({ head: [], rows, textColumns: [] });
-  return shown.map(({ name, file, line }, i) => {
-    const location = file === undefined ? "" : ` (${file}${line === undefined ? "" : `:${line}`})`;
-    return `${numbers[i]}  ${name}${location}`;
+  return shown.map((each, i) => {
+    const location = formatLocation(each);
+    return `${numbers[i]}  ${each.name}${location && ` (${location})`}`;
   });
+}
+
+/** Returns the functions that use the most CPU time, each with its share of all that time. */
+export function listBusiestFunctions({ functions }: Profile, countMax: number) {
+  const working = functions.filter(({ layer, selfNs }) => layer !== "waiting" && selfNs > 0);
+  const totalNs = sum(working, ({ selfNs }) => selfNs);
+  return working.slice(0, countMax).map((each) => ({ ...each, share: each.selfNs / totalNs }));
+}
+
+export function sumCpuNs({ layerNs }: Pick<Profile, "layerNs">): number {
+  return sum(LAYERS, (layer) => (layer === "waiting" ? 0 : layerNs[layer]));
+}
+
+export function formatLocation({ file, line }: ProfiledFunction): string {
+  if (file === undefined) return "";
+  return line === undefined ? file : `${file}:${line}`;
 }
