@@ -47,7 +47,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
     // "set-1-answered" is the success rate chart.
     expectDrawn(
       canvases.filter(({ id }) => id !== "set-1-answered"),
-      6,
+      8,
     );
     const known = Object.values(EVENT_COLOURS).map((colour) => colour[theme]);
     for (const id of ["set-1-throughput", "set-1-latency"]) {

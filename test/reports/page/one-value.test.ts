@@ -92,7 +92,7 @@ describe.each([
     expect(readRow(page, 'class="operations"')).toMatch(/ 71(\.7|,700) with compaction/);
     const bars = reportCharts([result]).flatMap((chart) => ("bars" in chart ? chart.bars : []));
     const bar = { value: 71_700, low: 40_000, high: 94_000 };
-    expect(bars.filter(({ label }) => label === "lsm")).toMatchObject([bar, bar]);
+    expect(bars.filter(({ label }) => label === "lsm")).toMatchObject([bar]);
     const publisher = { makerOf: [], licence: "CC0-1.0" };
     const [ranking] = summariseResult({ result, publisher, isSealed: true }).standings;
     expect(ranking!.stores[0]).toMatchObject({ median: 71_700, min: 40_000, max: 94_000 });

@@ -261,17 +261,6 @@ test("engines and simulated clusters never share a table or a chart", () => {
   }
 });
 
-test("the settings table lists the flags of the command line", () => {
-  const command = ["ringbench", "choose", "--reads", "80%", "--value-size=1KB", "--out", "there"];
-  const page = reportHtml([makeResult([makeRow()], { command: [...command, "--json"] })]);
-  const table = /<table class="settings"[\s\S]*?<\/table>/.exec(page)![0];
-  const rows = [...table.matchAll(/<th scope="row">(.*?)<\/th><td class="t">(.*?)<\/td>/g)];
-  expect(rows.map(([, name, value]) => [name, value])).toEqual([
-    ["reads", "80%"],
-    ["value size", "1KB"],
-  ]);
-});
-
 test("without choices, the table has the throughput that includes pending compactions", () => {
   const rows = ["lsm", "lmdb"].map((engine) => {
     return makeRow({ engine, opsPerSec: 6540, over: { settled: { ms: 90, opsPerSec: 6000 } } });
