@@ -247,7 +247,7 @@ export function formatConditions(
  * Formats the size of the values in rows of one workload. Returns undefined for a workload file
  * whose rows do not record it.
  */
-export function formatValueSize(rows: readonly Row[]): string | undefined {
+function formatValueSize(rows: readonly Row[]): string | undefined {
   const { valueBytes, benchmark, storeCalls } = rows[0]!;
   const mean = computeSpread(rows.map(({ meanValueBytes }) => meanValueBytes))?.median;
   if (mean === valueBytes) return formatBytes(mean);

@@ -105,14 +105,13 @@ export function renderOpening(
   const isHeadline = study === undefined && (effects === undefined || hasOtherAnswer);
   const isAnswered = effects?.isWholeResult || (sets.length > 0 && sets.every(isAgeingSet));
   const role = isAnswered ? "tables" : isHeadline ? "headline" : "secondary";
-  const { cores } = results[0]!.environment;
   const ownAlerts = movesAlerts ? undefined : alerts;
   const quorumOptions = { grid: grid?.markup, levels, followsTimeline };
   const quorumAnswer = hasQuorumAnswer
     ? renderQuorumAnswer(candidates, results, verdicts, notes, quorumOptions)
     : undefined;
   const answer = mixed
-    ? renderSameWorkloadSection(mixed, cores, ownAlerts)
+    ? renderSameWorkloadSection(mixed, results[0]!.environment.cores, ownAlerts)
     : (quorumAnswer?.markup ??
       renderAnswerSection(results, verdicts, movesAlerts ? [] : notes, role));
   const computed = renderComputedSection(all);

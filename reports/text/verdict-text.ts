@@ -191,8 +191,8 @@ function explainNoRanking(verdicts: readonly StatedVerdict[]): string {
   const groups = verdicts.flatMap((verdict) => verdict.set.groups);
   const runs = Math.max(...groups.map((group) => group.rows.length));
   if (new Set(groups.map(getName)).size === 1) {
-    const measured = `${getName(groups[0]!)}, ${formatCountWithNoun(runs, "run")} of each benchmark`;
-    return `Results for ${measured}; nothing to rank it against.`;
+    const measured = `${formatCountWithNoun(runs, "run")} of each benchmark`;
+    return `Results for ${getName(groups[0]!)}, ${measured}; nothing to rank it against.`;
   }
   const compared = verdicts.filter(({ obstacle }) => obstacle === "too few runs");
   if (runs >= RANKING_RUNS_MIN || compared.length === 0)

@@ -290,7 +290,7 @@ export const FALSE_READS = define({
   predict: ({ model }) => model?.falseReads,
 });
 
-export const WRITE_AMPLIFICATION = define({
+const WRITE_AMPLIFICATION = define({
   name: "writeAmplification",
   title: "Write amplification",
   unit: "times",
