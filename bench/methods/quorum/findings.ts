@@ -7,19 +7,12 @@ import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import { isAttached } from "../../targets.ts";
-import {
-  concernsSpeed,
-  type QuorumAdvice,
-  recommendQuorum,
-  rejectAllQuorums,
-  waitsForFewer,
-} from "./advice.ts";
+import { type QuorumAdvice, recommendQuorum, rejectAllQuorums } from "./advice.ts";
 import { composeAnswer, formatQuorumName, listWarnings } from "./answer/answer.ts";
 import { compareFanOuts, splitOutcome } from "./fan-out.ts";
 import { nameEngine, type Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
 import type { QuorumSurvey } from "./search/survey.ts";
-import { missesWithinError, nameError } from "./single-run.ts";
 
 export interface Findings {
   readonly question: Question;
@@ -77,20 +70,8 @@ function extendAnswer(findings: Findings): Findings["answer"] {
   const { answer, advice, fanOut } = findings;
   if (answer === undefined) return undefined;
   const { outcome, details = [] } = fanOut ? splitOutcome(fanOut, advice) : {};
-  const text = [answer.text, describeSmallerNearMiss(findings), outcome].filter(Boolean).join(" ");
+  const text = [answer.text, outcome].filter(Boolean).join(" ");
   return { ...answer, text, about: [...answer.about, ...details] };
-}
-
-/** Returns a sentence if a smaller quorum than the recommended one may meet the limits too. */
-export function describeSmallerNearMiss({ advice, question }: Findings): string | undefined {
-  const { checked = [], best } = advice ?? {};
-  const near = checked.find((each) => {
-    const isTooSlow = each.shortfalls.length > 0 && each.shortfalls.every(concernsSpeed);
-    return best && isTooSlow && waitsForFewer(each.row, best) && missesWithinError(each, question);
-  });
-  if (near === undefined) return undefined;
-  const name = formatQuorumName(near.row);
-  return `${name} waits for fewer replicas, and misses only within ${nameError(question)}.`;
 }
 
 /**

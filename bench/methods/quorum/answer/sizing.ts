@@ -3,7 +3,6 @@
 //  1. Each question has its own recommended setting, or none (advice.ts).
 //  2. The fewest nodes with a recommendation win, since nodes are what the user pays for.
 //  3. Of the engines with that many nodes, the fastest and its near ties are named.
-//  4. So is a combination with no more nodes that fails only within the error of its values.
 //
 // Engines that failed a check are left out first. There is no answer from a simulation of work that
 // its model does not price.
@@ -27,9 +26,9 @@ import {
   requiresLossTolerance,
 } from "../advice.ts";
 import { splitOutcome } from "../fan-out.ts";
-import { describeSmallerNearMiss, type Findings, hasRequirements } from "../findings.ts";
+import { type Findings, hasRequirements } from "../findings.ts";
 import { countNodes, getSharedFactors, nameEngine, type Question } from "../questions.ts";
-import { estimateMedian, missesWithinError, nameError } from "../single-run.ts";
+import { estimateMedian, nameError } from "../single-run.ts";
 import {
   describeClientChanges,
   describeNarrowMargin,
@@ -126,8 +125,6 @@ function compareCombinations(group: readonly Findings[]): Sizing {
     ...describeEach(tied, group.length === 1 ? describeClient : describeClientChanges),
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
-    ...new Set(tied.map(describeSmallerNearMiss)),
-    ...describeNearMisses(rivals.filter(({ advice }) => !advice!.best)),
     ...describeEach(tied, describeRowNodeLoss),
     suggestDurable(group, tied, hasCount),
     mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
@@ -322,7 +319,6 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
   const text = [
     `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
     ...describeRejectedClient(nearest.row, requirements),
-    ...describeNearMisses(group),
     ...describeFanOuts(group),
   ];
   return { status: "unmet", text: text.join(" ") };
@@ -335,18 +331,4 @@ function describeFanOuts(all: readonly Findings[]): string[] {
   const { outcome } = splitOutcome(first.fanOut!, first.advice);
   if (outcome === undefined) return [];
   return [`${all.length === 1 ? "" : `With ${formatAll([first])}: `}${outcome}`];
-}
-
-function describeNearMisses(failed: readonly Findings[]): string[] {
-  const listNear = ({ question, advice }: Findings) => {
-    return advice!.checked.filter((checked) => missesWithinError(checked, question));
-  };
-  const near = failed.filter((each) => listNear(each).length > 0);
-  if (near.length === 0) return [];
-  const { question } = near[0]!;
-  // A setting that fails on a healthy cluster is not measured during a loss.
-  const isUntested = near.flatMap(listNear).every(({ row }) => row.duringLoss === undefined);
-  const when = isUntested && requiresLossTolerance(question.requirements) ? " before any loss" : "";
-  const miss = near.length === 1 ? "misses" : "miss";
-  return [`${formatAll(near)} ${miss} the limits${when} only within ${nameError(question)}.`];
 }

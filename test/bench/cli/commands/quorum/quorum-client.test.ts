@@ -124,16 +124,6 @@ test.each<[string, LatenciesBySetting, object]>([
   expect(answer!.text).toMatch(/^Recommended: QUORUM,.* at a p99 of 12\.0\sms/);
 });
 
-test("names a smaller quorum that misses only within the error", async () => {
-  const askWithQuorumAt = (ms: number) => {
-    const planted = { "QUORUM/QUORUM": [ms, ms, ms], "QUORUM/ALL": [15, 15, 15] } as const;
-    return ask(`${TWO_WRITES} --target process`, planted);
-  };
-  const sentence = "QUORUM waits for fewer replicas, and misses only within the noise";
-  expect((await askWithQuorumAt(22)).answer!.text).toContain(sentence);
-  expect((await askWithQuorumAt(60)).answer!.text).not.toContain(sentence);
-});
-
 test("prefers a near tie that needs no change of the client", async () => {
   const slow = [50, 50, 50] as const;
   const { advice, readMode } = await ask("--read-level ONE,QUORUM --write-level ONE,ALL --p99 20", {

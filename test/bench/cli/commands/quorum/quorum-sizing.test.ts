@@ -54,7 +54,7 @@ describe("the answer", () => {
     const answer = await size(ASKED, { "hashlog 3": 10, "lsm 6": 1, "hashlog 6": 2 });
     expect(answer).toMatchObject({ exit: 0, status: "met", nodes: 3, names: ["hashlog"] });
     expect(answer.text).toMatch(/^Recommended: hashlog on 3 nodes, with QUORUM\. /);
-    expect(answer.text).not.toMatch(/(less than|only within) the model's error/);
+    expect(answer.text).not.toMatch(/less than the model's error/);
   });
 
   test("compares the nodes of each data centre, at the given durability", async () => {
@@ -86,29 +86,6 @@ describe("the answer", () => {
     const line = `${ASKED} --target processes`;
     expect((await size(line, { "lsm 3": 5.9, "hashlog 3": 5 })).names).toEqual(["lsm", "hashlog"]);
     expect((await size(line, { "lsm 3": 10, "hashlog 3": 5 })).names).toEqual(["hashlog"]);
-  });
-
-  test("says if fewer nodes, or another engine, miss only within the error", async () => {
-    const doubt = /lsm on 3 nodes misses the limits only within the model's error/;
-    expect((await size(ASKED, { "lsm 3": 23, "lsm 6": 5 })).text).toMatch(doubt);
-    expect((await size(ASKED, { "lsm 3": 23, "hashlog 3": 5 })).text).toMatch(doubt);
-    expect((await size(ASKED, { "lsm 3": 27, "lsm 6": 5 })).text).not.toMatch(doubt);
-    const overload = async (capacity: number) => {
-      const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? capacity : 2000);
-      return size(ASKED.replace(",hashlog", ""), { "lsm 3": 5, "lsm 6": 5 }, { opsPerSec });
-    };
-    expect(await overload(920)).toMatchObject({ nodes: 6, text: expect.stringMatching(doubt) });
-    expect((await overload(800)).text).not.toMatch(doubt);
-  });
-
-  test.each([
-    ASKED,
-    "--engine lsm --nodes 3,6 --rate 1000 --staleness 0",
-    "--engine lsm --nodes 3,6 --rate 1000 --staleness 0 --operations 15000",
-  ])("calls no long queue a near miss, although the rate is nearly kept: %s", async (line) => {
-    const opsPerSec = (run: PlannedRun) => (countNodes(run) === 3 ? 920 : 2000);
-    const { nodes, text } = await size(line, { "lsm 3": 1000, "lsm 6": 5 }, { opsPerSec });
-    expect([nodes, text]).toEqual([6, expect.not.stringContaining("only within")]);
   });
 
   test.each([
