@@ -8,11 +8,10 @@
 
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import { isNearTie } from "../../../reports/analysis/quorum/latency.ts";
-import { formatCount, formatNanoseconds, formatSharePercent } from "../../../reports/format.ts";
+import { formatNanoseconds, formatSharePercent } from "../../../reports/format.ts";
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
-import { splitSentences } from "../../../reports/text/layout/wrap.ts";
 import { isSimulated } from "../../targets.ts";
-import { listShortfalls, type QuorumAdvice } from "./advice.ts";
+import { listShortfalls } from "./advice.ts";
 import { describeP99s, describeShortfalls, formatQuorumName } from "./answer/answer.ts";
 import { explainHowToSet } from "./answer/read-mode.ts";
 import type { Question } from "./questions.ts";
@@ -38,9 +37,7 @@ export function compareFanOuts(
   { all, r, mode }: FanOutRuns,
   question: Pick<Question, "run" | "requirements" | "repeats">,
 ): FanOutComparison {
-  const conclude = (isRecommended: boolean, text: string) => {
-    return { all, r, isRecommended, text: `${text} ${describeEffects(all, r)}`.trim() };
-  };
+  const conclude = (isRecommended: boolean, text: string) => ({ all, r, isRecommended, text });
   const at = `At ${formatQuorumName(r)},`;
   const before = estimateMedian(all, question);
   const after = estimateMedian(r, question);
@@ -64,39 +61,18 @@ export function compareFanOuts(
       ? `would lower the median latency from ${from} to ${to}${describeP99s(r)}`
       : `are recommended: they meet all requirements${describeP99s(r)}, ` +
         `whereas with fan-out all, ${describe(missed)}`;
-  const won = conclude(true, `${at} reads with fan-out r and hedging ${gain}.`);
-  const repairs = mode.repair === "off" ? [] : [FEWER_REPAIRS];
-  return { ...won, text: [won.text, ...repairs, explainHowToSet(r, mode)].join(" ") };
-}
-
-/**
- * Returns what an answer says: the whole offer, or else one sentence. It has nothing to add if its
- * recommendation already has fan-out `r`.
- */
-export function splitOutcome(
-  { isRecommended, text }: FanOutComparison,
-  advice: QuorumAdvice | undefined,
-) {
-  if (advice?.best?.client?.mode.fanOut === "r") return { outcome: undefined, details: [text] };
-  const [outcome, ...details] = isRecommended ? [text] : splitSentences(text);
-  return { outcome, details };
+  const sentences = [
+    `${at} reads with fan-out r and hedging ${gain}.`,
+    ...describeStaleReads(all, r),
+    ...(mode.repair === "off" ? [] : [FEWER_REPAIRS]),
+    explainHowToSet(r, mode),
+  ];
+  return conclude(true, sentences.join(" "));
 }
 
 const FEWER_REPAIRS = "Such a read repairs only the replicas that it asks.";
 
-function describeEffects(all: QuorumRow, r: QuorumRow): string {
-  const describe = (name: string, format: (row: QuorumRow) => string | undefined) => {
-    const before = format(all);
-    const after = format(r);
-    return before && after && before !== after ? [`${name} go from ${before} to ${after}`] : [];
-  };
-  const effects = [
-    ...describe("stale reads", ({ staleReadFraction: fraction }) => {
-      return fraction === null ? undefined : formatSharePercent(fraction);
-    }),
-    ...describe("repaired copies", ({ readRepairs: count }) => {
-      return count === undefined ? undefined : formatCount(count);
-    }),
-  ];
-  return effects.length === 0 ? "" : `With fan-out r, ${effects.join(", and ")}.`;
+function describeStaleReads(all: QuorumRow, r: QuorumRow): string[] {
+  const [before, after] = [all, r].map((row) => formatSharePercent(row.staleReadFraction ?? 0));
+  return before === after ? [] : [`With fan-out r, stale reads go from ${before} to ${after}.`];
 }

@@ -9,7 +9,7 @@ import { formatFactors } from "../../plan/format-plan.ts";
 import { isAttached } from "../../targets.ts";
 import { type QuorumAdvice, recommendQuorum, rejectAllQuorums } from "./advice.ts";
 import { composeAnswer, formatQuorumName, listWarnings } from "./answer/answer.ts";
-import { compareFanOuts, splitOutcome } from "./fan-out.ts";
+import { compareFanOuts } from "./fan-out.ts";
 import { nameEngine, type Question } from "./questions.ts";
 import { listRateWarnings } from "./rate.ts";
 import type { QuorumSurvey } from "./search/survey.ts";
@@ -63,15 +63,19 @@ export function collectFindings(
       : undefined;
   const fanOut = answer && survey.fanOuts && compareFanOuts(survey.fanOuts, question);
   const complete = { ...findings, advice, answer, fanOut, isWithheld: false };
-  return { ...complete, answer: extendAnswer(complete) };
+  return { ...complete, answer: addFanOut(complete) };
 }
 
-function extendAnswer(findings: Findings): Findings["answer"] {
-  const { answer, advice, fanOut } = findings;
-  if (answer === undefined) return undefined;
-  const { outcome, details = [] } = fanOut ? splitOutcome(fanOut, advice) : {};
-  const text = [answer.text, outcome].filter(Boolean).join(" ");
-  return { ...answer, text, about: [...answer.about, ...details] };
+/** Whether fan-out `r` is clearly better, and not already part of the recommendation. */
+export function offersFanOut({ fanOut, advice }: Findings): boolean {
+  return fanOut?.isRecommended === true && advice?.best?.client?.mode.fanOut !== "r";
+}
+
+function addFanOut(findings: Findings): Findings["answer"] {
+  const { answer, fanOut } = findings;
+  if (answer === undefined || fanOut === undefined) return answer;
+  if (offersFanOut(findings)) return { ...answer, text: `${answer.text} ${fanOut.text}` };
+  return { ...answer, about: [...answer.about, fanOut.text] };
 }
 
 /**

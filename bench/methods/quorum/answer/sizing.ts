@@ -25,8 +25,7 @@ import {
   recommendQuorum,
   requiresLossTolerance,
 } from "../advice.ts";
-import { splitOutcome } from "../fan-out.ts";
-import { type Findings, hasRequirements } from "../findings.ts";
+import { type Findings, hasRequirements, offersFanOut } from "../findings.ts";
 import { countNodes, getSharedFactors, nameEngine, type Question } from "../questions.ts";
 import { estimateMedian, nameError } from "../single-run.ts";
 import {
@@ -128,7 +127,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
     ...describeEach(tied, describeRowNodeLoss),
     suggestDurable(group, tied, hasCount),
     mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
-    ...describeFanOuts(tied),
+    describeFanOut(tied),
   ];
   const slower = rivals.filter(({ advice }) => advice!.best);
   const confirmation = planConfirmation(tied);
@@ -221,9 +220,7 @@ export function limitToThisMachine(findings: Findings): Findings {
   if (closest === undefined) return findings;
   const misses = describeShortfalls(closest, findings.question.requirements);
   const text = `On shared cores, ${formatQuorumName(closest.row)} is too slow: ${misses}.`;
-  const { fanOut, advice } = findings;
-  const remedy = fanOut ? ` ${splitOutcome(fanOut, advice).outcome}` : "";
-  return { ...findings, answer: { ...findings.answer!, text: text + remedy } };
+  return { ...findings, answer: { ...findings.answer!, text } };
 }
 
 function estimate({ question, advice }: Findings) {
@@ -319,16 +316,13 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
   const text = [
     `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
     ...describeRejectedClient(nearest.row, requirements),
-    ...describeFanOuts(group),
   ];
   return { status: "unmet", text: text.join(" ") };
 }
 
-/** Gives the outcome of the first combination for which fan-out `r` wins, or else was measured. */
-function describeFanOuts(all: readonly Findings[]): string[] {
-  const first = all.find(({ fanOut }) => fanOut?.isRecommended) ?? all.find((it) => it.fanOut);
-  if (first === undefined) return [];
-  const { outcome } = splitOutcome(first.fanOut!, first.advice);
-  if (outcome === undefined) return [];
-  return [`${all.length === 1 ? "" : `With ${formatAll([first])}: `}${outcome}`];
+/** Gives the offer of the first combination for which fan-out `r` wins. */
+function describeFanOut(tied: readonly Findings[]): string | undefined {
+  const first = tied.find(offersFanOut);
+  if (first === undefined) return undefined;
+  return `${tied.length === 1 ? "" : `With ${formatAll([first])}: `}${first.fanOut!.text}`;
 }

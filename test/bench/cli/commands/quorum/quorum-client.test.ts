@@ -138,14 +138,14 @@ test("prefers a near tie that needs no change of the client", async () => {
 test("the durable alternative names its client, and has its values", async () => {
   const flags = "--read-level QUORUM --write-level ONE,QUORUM --p99 20 --survive nodes=1";
   const { answer } = await ask(flags, { "QUORUM/ONE": [5, 5, 5], "QUORUM/QUORUM": [10, 40, 11] });
-  expect(answer!.about.at(-1)).toMatch(/is QUORUM, without digests: reads take 11\.0\sms/);
+  expect(answer!.about.at(-2)).toMatch(/is QUORUM, without digests: reads take 11\.0\sms/);
 });
 
 test("a failure gives the default client's value, and does not blame the fan-out", async () => {
   const { exit, answer } = await ask(QUORUM, [30, 60, 30]);
   expect(exit).toBe(1);
   expect(answer!.text).toMatch(/is 30\.0\sms.* With a default client, p99 of reads is 60\.0\sms/);
-  expect(answer!.text).toMatch(/fan-out r misses a limit: p99 of reads is 30\.0\sms/);
+  expect(answer!.about.at(-1)).toMatch(/fan-out r misses a limit: p99 of reads is 30\.0\sms/);
 });
 
 test("a default client must meet the limits during the loss too", async () => {

@@ -21,7 +21,7 @@ async function ask(flags: string, latencyMs: number, amend = (row: Row) => row, 
       return 1e6 * (run.cluster!.repair === "off" ? 10 : rerunMs);
     },
     amendRow: (row, run) => {
-      const counted = { ...withStaleReads(row, 0), readRepairs: isMinimal(run) ? 0 : 7 };
+      const counted = withStaleReads(row, 0);
       return isMinimal(run) ? amend(counted) : counted;
     },
   });
@@ -55,7 +55,7 @@ test("offers a faster fan-out r, with its measured effects and how to set it", a
   expect(answer!.text).toMatch(
     /would lower the median latency from 10\.0\sms to 6\.00\sms, at a p99 of 6/,
   );
-  expect(answer!.text).toMatch(/stale reads go from 0\s% to 2[.0]*\s%.* copies go from 7 to 0\./);
+  expect(answer!.text).toMatch(/stale reads go from 0\s% to 2[.0]*\s%\. Such a read repairs only/);
   expect(answer!.text).toContain('mode: { fanOut: "r", hedge: true }');
 });
 
@@ -67,14 +67,14 @@ test.each([
   const line = `${ONE} --p99 20 ${flags}`.trim();
   const { fanOut, answer } = await ask(line, latencyMs, (row) => withStaleReads(row, staleReads));
   expect(fanOut).toMatchObject({ isRecommended: false, text: expect.stringContaining(reason) });
-  expect(answer!.text).toContain(reason);
-  expect(answer!.text).not.toMatch(/In your client|With fan-out r,/);
+  expect(answer!.about.at(-1)).toBe(fanOut!.text);
+  expect(answer!.text).not.toMatch(/In your client|fan-out r/);
 });
 
 test("labels both runs, and leaves out the effects that do not change", async () => {
-  const { err, answer } = await ask(`${ONE} --p99 20`, 10);
+  const { err, answer } = await ask(`${ONE} --p99 20`, 6);
   expect(err).toMatch(/write-read, default client: .*write-read, fan-out r: /s);
-  expect(answer!.about).toContain("With fan-out r, repaired copies go from 7 to 0.");
+  expect(answer!.text).not.toContain("stale reads go from");
 });
 
 test("a tie stays one if only the further run with fan-out all misses a limit", async () => {
