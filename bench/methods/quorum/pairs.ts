@@ -74,19 +74,12 @@ export function listDurableLevels(
   // With one data centre, a local level is only another name for a level without that prefix.
   if (Object.keys(replicas).length === 1)
     durable.sort((a, b) => Number(a.startsWith("LOCAL_")) - Number(b.startsWith("LOCAL_")));
-  const available = durable.filter((level) => acceptsWrites(replicas, level, required));
+  const available = durable.filter((level) => {
+    return toleratesLosses(countTolerableLosses(replicas, { level }, "write"), required);
+  });
   const countCopies = (level: Level) => countAwaitedReplicas(replicas, { level }, "write");
   const byCopies = Map.groupBy(available.length > 0 ? available : durable, countCopies);
   return [...byCopies].sort(([a], [b]) => a - b).map(([, levels]) => levels[0]!);
-}
-
-/** Whether writes at this level still succeed after each of the required losses. */
-export function acceptsWrites(
-  replicas: ByCentre,
-  level: Level,
-  required: QuorumRequirements,
-): boolean {
-  return toleratesLosses(countTolerableLosses(replicas, { level }, "write"), required);
 }
 
 /** Explains why there are too few replicas for the level. Returns undefined if there are enough. */

@@ -22,11 +22,7 @@ import type { Result, Row } from "../../../../reports/model/result.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
 import { listQuorumWarnings } from "../../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
-import type {
-  ByCentre,
-  Losses,
-  MeasuredCluster,
-} from "../../../stores/cluster/measured-cluster.ts";
+import type { Losses, MeasuredCluster } from "../../../stores/cluster/measured-cluster.ts";
 import {
   type CheckedQuorum,
   estimateLatencyNs,
@@ -43,7 +39,6 @@ import {
   requiresLossTolerance,
   type Shortfall,
 } from "../advice.ts";
-import { acceptsWrites, listDurableLevels } from "../pairs.ts";
 import { summarizeRun } from "../summary.ts";
 import {
   explainHowToSet,
@@ -109,7 +104,7 @@ export function composeAnswer(
       describeFreshness(row, requirements),
       describeSurvival(row),
       ...describeDurability(row, requirements),
-      ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
+      ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements)]),
     ],
     others: [
       ...rejected.map(
@@ -168,31 +163,13 @@ function describeDurability(row: QuorumRow, required: QuorumRequirements): strin
   return [`Acknowledged writes can be lost, because ${why}.`];
 }
 
-/** Describes the cheapest setting that preserves acknowledged writes, or else the closest one. */
-export function suggestDurable(
-  rows: readonly QuorumRow[],
-  required: QuorumRequirements,
-  replicas: ByCentre,
-): string {
-  const { best, nearest } = recommendDurableQuorum(rows, required);
-  if (best !== undefined) {
-    return (
-      `The cheapest setting that preserves them is ${formatWithClient(best)}: ` +
-      `${describeLatencies(getRecommendedValues(best))}. Add --durable to require it.`
-    );
-  }
-  if (nearest !== undefined) {
-    const misses = describeShortfalls(nearest, required);
-    return `${formatQuorumName(nearest.row)} preserves acknowledged writes, but ${misses}.`;
-  }
-  const [level] = listDurableLevels(replicas, required);
-  const cheapest = `The cheapest write level that preserves them is ${level}`;
-  if (level !== undefined && acceptsWrites(replicas, level, required)) {
-    return `${cheapest}, which was not measured.`;
-  }
+/** Describes the cheapest setting that preserves acknowledged writes. */
+export function suggestDurable(rows: readonly QuorumRow[], required: QuorumRequirements): string {
+  const { best } = recommendDurableQuorum(rows, required);
+  if (best === undefined) return "No measured setting preserves them and meets all requirements.";
   return (
-    `${cheapest}, but writes at that level fail during the loss. No ` +
-    "level is both durable and available."
+    `The cheapest setting that preserves them is ${formatWithClient(best)}: ` +
+    `${describeLatencies(getRecommendedValues(best))}. Add --durable to require it.`
   );
 }
 

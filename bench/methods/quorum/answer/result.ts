@@ -53,12 +53,12 @@ export function summarizeAnswers(
 /** Returns the notes that do not follow from the rows. A sizing says itself what is durable. */
 function listQuestionNotes(findings: Findings, isSized: boolean): Note[] {
   const { question, survey, advice } = findings;
-  const { requirements, cluster, clientsNeeded, source } = question;
+  const { requirements, clientsNeeded, source } = question;
   const rows = survey.listRuns().map(({ row }) => row);
   const notes = listRateWarnings(rows, clientsNeeded).map((text) => createNote("bottleneck", text));
   if (source.kind === "code") notes.push(createNote("unchecked", UNCHECKED_STEPS));
   if (isSized || advice?.best === undefined || isDurable(advice.best, requirements)) return notes;
-  const remedy = suggestDurable(survey.summarize(), requirements, cluster.replicas);
+  const remedy = suggestDurable(survey.summarize(), requirements);
   const risk = `${formatQuorumName(advice.best)} can lose acknowledged writes.`;
   const label = formatQuestionLabel(question);
   return [...notes, createNote("durability", `${label && `${label}: `}${risk} ${remedy}`)];

@@ -21,7 +21,6 @@ import {
   isUndecided,
   mayQualifyIfFaster,
   type QuorumRequirements,
-  recommendDurableQuorum,
   recommendQuorum,
   requiresLossTolerance,
 } from "../advice.ts";
@@ -125,7 +124,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
     ...describeEach(tied, describeRowNodeLoss),
-    suggestDurable(group, tied, hasCount),
+    suggestDurable(tied),
     mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
     describeFanOut(tied),
   ];
@@ -183,7 +182,7 @@ function explainRejection(findings: Findings, leader: Findings | undefined): str
 }
 
 /** Says how to rule out the loss of acknowledged writes, if the answer allows it. */
-function suggestDurable(group: readonly Findings[], tied: readonly Findings[], hasCount: boolean) {
+function suggestDurable(tied: readonly Findings[]): string | undefined {
   const { requirements } = tied[0]!.question;
   const rows = tied.map(({ advice }) => advice!.best!);
   if (!requiresLossTolerance(requirements)) {
@@ -191,15 +190,7 @@ function suggestDurable(group: readonly Findings[], tied: readonly Findings[], h
     return isAvoidable ? "--survive nodes=1 --durable rules that out." : undefined;
   }
   if (rows.every((row) => isDurable(row, requirements))) return undefined;
-  const durable = group.map((each) => {
-    const measured = each.advice!.checked.map(({ row }) => row);
-    return { ...each, advice: recommendDurableQuorum(measured, requirements) };
-  });
-  const chosen = chooseCombinations(durable).tied;
-  const remedy = requirements.surviveCentres ? ", which may take another data centre" : "";
-  if (chosen.length === 0)
-    return `--durable rules that out, but no measured setting meets it${remedy}.`;
-  return `--durable rules that out, and gives ${formatChoices(chosen, hasCount)}.`;
+  return "Add --durable to rule that out.";
 }
 
 /** Returns the closest setting that may be too slow only because real nodes share cores. */

@@ -147,22 +147,14 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
     expect(durableAdvice).toEqual({ r: 1, w: 2 });
   });
 
-  test("a safe write level that the flags exclude is named, but not measured", async () => {
+  test("a safe write level that the flags exclude is not measured", async () => {
     const { exit, rows, answer, durableAdvice } = await runQuorum(
       ...LOSS,
       ...LEVEL_ONE,
       "--durable",
     );
     expect([exit, rows.length, durableAdvice]).toEqual([1, 1, null]);
-    expect(answer.about.at(-1)).toContain("that preserves them is THREE, which was not measured");
-  });
-
-  test("a safe write level that is unavailable during the loss comes with a warning", async () => {
-    const twoCentres = ["--dc", "a:3,b:3", "--wan", "20ms", "--survive", "dc=1"];
-    const { answer } = await runQuorum(...twoCentres, ...LEVEL_ONE, ...SMALL);
-    expect(answer.about.join("\n")).toContain(
-      "is QUORUM, but writes at that level fail during the loss",
-    );
+    expect(answer.about.at(-1)).toContain("No measured setting preserves them");
   });
 
   test("--durable requires --survive", async () => {

@@ -106,12 +106,10 @@ describe("the answer", () => {
     expect(text).toMatch(/^Recommended: lsm or hashlog .*With hashlog: Its p99 /);
   });
 
-  test("names the setting that --durable gives, and the p99 during the loss", async () => {
+  test("suggests --durable, and shows the p99 during the loss", async () => {
     const args = `quorum ${ASKED} --operations 2000 --survive nodes=1`.split(" ");
     const { out } = await cliWith(plant({ "lsm 3": 5 }), ...args);
-    expect(unwrap(out)).toMatch(
-      /^Recommended: (.+\n)+.*--durable .* lsm on 3 nodes, with R=1 W=2\./m,
-    );
+    expect(unwrap(out)).toMatch(/^Recommended: (.+\n)+Add --durable to rule that out\./m);
     expect(out).toMatch(/write p99 +p99 during the loss\n(.*\n)*lsm +3 .*( +5\.\d+ ms){3}\n/);
     const plan = await cli(...args, "--dry-run");
     expect(plan.out.match(/skipped: R=1 W=3/g)).toHaveLength(1);
