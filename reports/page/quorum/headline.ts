@@ -38,10 +38,7 @@ export function listAdviceTiles(all: readonly QuorumCandidate[]): Tile[] {
   if (best === undefined) return [];
   const [next] = select("near-tie", "qualifies").sort((a, b) => weighMedians(a) - weighMedians(b));
   if (best.checked!.client !== undefined) return listClientTiles(best);
-  return listTiles(
-    best,
-    next ? describeRunnerUp(next) : findFastestRejected(select("rejected"), best),
-  );
+  return listTiles(best, next && describeRunnerUp(next));
 }
 
 /** The other settings ran with another client, so these tiles do not compare with them. */
@@ -79,16 +76,6 @@ export function summarizeLeader(
 /** Returns the latency by which settings are ranked. */
 export function weighMedians({ checked, line }: QuorumCandidate): number {
   return checked ? computeWeightedLatencyNs(checked) : (computeLineLatencyNs(line) ?? 0);
-}
-
-/** Shows what the requirements cost. */
-function findFastestRejected(
-  rejected: readonly QuorumCandidate[],
-  best: QuorumCandidate,
-): string | undefined {
-  const highest = Math.max(...rejected.map(({ opsPerSec = 0 }) => opsPerSec));
-  if (highest <= (best.opsPerSec ?? 0)) return undefined;
-  return `rejected settings reach ${formatRate(highest)} ops/s`;
 }
 
 function describeRunnerUp({ name, opsPerSec }: QuorumCandidate): string {

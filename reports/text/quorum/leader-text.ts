@@ -1,17 +1,10 @@
 // States which quorum setting is the fastest without stale reads (analysis/quorum/leader.ts).
 
-import { computeSpread } from "../../analysis/groups.ts";
 import { computeLineLatencyNs, isContradictedByModel } from "../../analysis/quorum/candidates.ts";
 import { countLostWrites, type FreshLeader, isClean } from "../../analysis/quorum/leader.ts";
 import type { QuorumLine } from "../../analysis/quorum/quorums.ts";
 import { RANKING_RUNS_MIN } from "../../analysis/verdict.ts";
-import {
-  formatCount,
-  formatDigits,
-  formatDuration,
-  formatNanoseconds,
-  joinWithConjunction,
-} from "../../format.ts";
+import { formatCount, formatDigits, formatNanoseconds, joinWithConjunction } from "../../format.ts";
 import { describeRunsNeeded, EQUIVALENT } from "../comparison-text.ts";
 import { formatLineName } from "./names.ts";
 
@@ -55,18 +48,10 @@ function describeDrawbacks(line: QuorumLine): string {
   if (stale === 0 && lostWrites === 0 && !isContradictedByModel(line))
     return "its reads may be stale";
   return [
-    ...(stale > 0
-      ? [`${formatDigits(stale)} % of its reads were stale${describeStaleness(line)}`]
-      : []),
+    ...(stale > 0 ? [`${formatDigits(stale)} % of its reads were stale`] : []),
     ...(stale === 0 && isContradictedByModel(line)
       ? ["the model predicts stale reads for it"]
       : []),
     ...(lostWrites > 0 ? [`${formatCount(lostWrites)} acknowledged writes were lost`] : []),
   ].join(", and ");
-}
-
-/** Describes how far out of date the stale reads were, as a clause to append to a sentence. */
-function describeStaleness({ rows }: QuorumLine): string {
-  const median = computeSpread(rows.map(({ staleness }) => staleness?.behindMs?.p50))?.median;
-  return median === undefined ? "" : `, half of them by more than ${formatDuration(median)}`;
 }

@@ -9,8 +9,6 @@ import { describeTieMargin } from "../../../../reports/analysis/quorum/latency.t
 import { describeNodeLoss } from "../../../../reports/analysis/quorum/node-loss.ts";
 import {
   formatCountWithNoun,
-  formatDuration,
-  formatNames,
   formatNanoseconds,
   formatPercent,
   formatRate,
@@ -70,7 +68,7 @@ export function composeAnswer(
   warnings: readonly string[],
   leftOut: readonly string[] = [],
 ): Result["answer"] {
-  const { checked, best, nearTies, nearest } = advice;
+  const { checked, best, nearest } = advice;
   const setting = best ?? nearest?.row;
   if (setting === undefined) return undefined;
   const row = getRecommendedValues(setting);
@@ -98,11 +96,8 @@ export function composeAnswer(
       times[0]!.toUpperCase() + times.slice(1),
       ...(best === undefined && !row.duringLoss ? [] : describeLossLatencies(row, requirements)),
       ...(surveyMode ? [describeSurveyMode(surveyMode)] : []),
-      ...describeWeights(row),
-      ...describeNearTies(setting, nearTies),
       repeats === 1 ? ONE_RUN_NOTE : `The values cover ${repeats} runs of each setting.`,
       describeFreshness(row, requirements),
-      describeSurvival(row),
       ...describeDurability(row, requirements),
       ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements)]),
     ],
@@ -197,28 +192,9 @@ function describeLossLatencies(row: QuorumRow, required: QuorumRequirements): st
   });
 }
 
-function describeWeights({ readShare }: QuorumRow): string[] {
-  if (readShare === undefined) return [];
-  const reads = Math.round(100 * readShare);
-  const shares = `${reads} % reads and ${100 - reads} % writes`;
-  return [`Settings are ranked by their median latencies, weighted for ${shares}.`];
-}
-
 function describeLowest({ costProfile }: QuorumRow): string {
   const error = costProfile && getModelError(costProfile).p50;
   return `${describeTieMargin(error)} of the lowest latency`;
-}
-
-function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
-  if (nearTies.length === 0) return [];
-  const names = formatNames([best, ...nearTies].map(formatQuorumName));
-  return [
-    `Near ties, ${describeLowest(best)}: ${names}. Ties are broken by the fewest replicas that ` +
-      "an average request waits for, then by the lower latency." +
-      (nearTies.some(({ client }) => client?.rejected) && !best.client?.rejected
-        ? " A setting that needs no change of the client comes first."
-        : ""),
-  ];
 }
 
 function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): string {
@@ -401,31 +377,10 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
     const why = "read and write quorums overlap, so reads see every acknowledged write";
     return `Guaranteed: ${why}${always}.`;
   }
-  const why = "read and write quorums may not overlap";
-  if (row.staleReadFraction === null) return `Fresh reads are not guaranteed, since ${why}.`;
+  const risk = "Fresh reads are not guaranteed, since read and write quorums may not overlap.";
   // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
-  const { withLoss } = row;
-  const measured = `${describeStaleReads(row)} while all nodes were reachable`;
-  const duringLoss =
-    withLoss === undefined
-      ? ""
-      : `, and ${describeStaleReads(withLoss)}${describePartition(withLoss.of)}`;
-  const lossNote =
-    hasLoss && withLoss === undefined ? ". Staleness during the loss was not measured" : "";
-  return (
-    `Fresh reads are not guaranteed, since ${why}. Measured: ` +
-    `${measured}${duringLoss}${lossNote}.`
-  );
-}
-
-function describeStaleReads({
-  staleReadFraction,
-  staleForMs,
-}: Pick<QuorumRow, "staleReadFraction" | "staleForMs">): string {
-  if (staleForMs === undefined) return "no read was stale";
-  const { p50, max } = staleForMs;
-  const age = `by ${formatDuration(p50)} at the median and ${formatDuration(max)} at most`;
-  return `${formatSharePercent(staleReadFraction!)} of the reads were stale (${age})`;
+  const isUntested = hasLoss && row.withLoss === undefined;
+  return isUntested ? `${risk} Staleness during the loss was not measured.` : risk;
 }
 
 function describePartition(names: readonly string[] | undefined): string {
@@ -434,19 +389,6 @@ function describePartition(names: readonly string[] | undefined): string {
 
 function describeOutage(names: readonly string[] | undefined): string {
   return names === undefined ? "" : ` with ${names.join(", ")} down`;
-}
-
-function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
-  const describe = (nodes: number, centres: number) => {
-    const lost = describeLoss(nodes, centres);
-    return lost === ""
-      ? "may fail when a replica is lost"
-      : `still succeed after the loss of ${lost}`;
-  };
-  const reads = describe(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
-  const writes = describe(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
-  if (reads === writes) return `Reads and writes ${reads}.`;
-  return `Reads ${reads}; writes ${writes}.`;
 }
 
 /**

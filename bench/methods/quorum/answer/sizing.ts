@@ -8,8 +8,8 @@
 // its model does not price.
 
 import { isNearTie } from "../../../../reports/analysis/quorum/latency.ts";
-import { formatCountWithNoun, formatNames } from "../../../../reports/format.ts";
-import type { QuorumRow, QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
+import { formatCountWithNoun } from "../../../../reports/format.ts";
+import type { QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
 import { isInProcess, isSimulated, startsNodeProcesses } from "../../../targets.ts";
 import {
@@ -20,7 +20,6 @@ import {
   isDurable,
   isUndecided,
   mayQualifyIfFaster,
-  type QuorumRequirements,
   recommendQuorum,
   requiresLossTolerance,
 } from "../advice.ts";
@@ -30,7 +29,6 @@ import { estimateMedian, nameError } from "../single-run.ts";
 import {
   describeClientChanges,
   describeNarrowMargin,
-  describeP99s,
   describeRejectedClient,
   describeRowNodeLoss,
   describeShortfalls,
@@ -82,19 +80,14 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
   const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
   const hasRate = group[0]!.question.run.offer.kind === "open";
-  const hasEngines = listEngines(group).size > 1;
+  const hasEngines = new Set(group.map(({ question }) => nameEngine(question))).size > 1;
   const { requirements } = group[0]!.question;
   const mayQualify = checked.some((each) => mayQualifyIfFaster(each, requirements));
   if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
   const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
-  const uncovered = listEngines(
-    group.filter(({ advice }) => advice?.checked.some(({ row }) => row.unmodelledWork?.length)),
-  );
-  const isPartly = uncovered.size < listEngines(group).size;
-  const alternative = isPartly ? `, or leave out ${formatNames([...uncovered])}` : "";
   const text =
     `Undecided: ${refusal}, because ${describeUnmodelledWork(work)}. ` +
-    `Measure real nodes with --target processes${alternative}.`;
+    "Measure real nodes with --target processes.";
   const { args, notes = [] } = planRealComparison(group) ?? {};
   return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
 }
@@ -104,13 +97,12 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const { nodes, leader, tied } = chooseCombinations(group);
   const others = group.flatMap((each) => {
     if (tied.includes(each) || each.isWithheld) return [];
-    return [`${formatAll([each])}: ${explainRejection(each, leader)}`];
+    return [`${formatCombination(each)}: ${explainRejection(each, leader)}`];
   });
   if (leader === undefined) return { ...refuseSizing(group, describeFailure(group)), others };
   const { question } = leader;
   const obstacle = explainMissingCount(question, group);
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";
-  const rivals = group.filter((each) => countNodes(each.question) <= nodes && !tied.includes(each));
   const engines = tied.map((each) => {
     return { engine: nameEngine(each.question), ...identifyRecommendation(each.advice!.best!) };
   });
@@ -120,7 +112,7 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const text = [
     `Recommended: ${formatChoices(tied, hasCount)}.`,
     tied.length > 1 ? `The engines differ by less than ${nameError(question)}.` : undefined,
-    ...describeEach(tied, group.length === 1 ? describeClient : describeClientChanges),
+    ...describeEach(tied, describeClientChanges),
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
     ...describeEach(tied, describeRowNodeLoss),
@@ -128,10 +120,8 @@ function compareCombinations(group: readonly Findings[]): Sizing {
     mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
     describeFanOut(tied),
   ];
-  const slower = rivals.filter(({ advice }) => advice!.best);
   const confirmation = planConfirmation(tied);
   const about = [
-    ...(slower.length === 0 ? [] : [`Also within the limits, but slower: ${formatAll(slower)}.`]),
     ...new Set(tied.flatMap(({ warnings }) => warnings)),
     ...(confirmation?.notes ?? []),
   ];
@@ -246,15 +236,6 @@ function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
   return choices.join("; or ");
 }
 
-/** Several combinations have a table with these latencies instead. */
-function describeClient(row: QuorumRow, required: QuorumRequirements): string | undefined {
-  if (row.client === undefined) return undefined;
-  const changes = describeClientChanges(row, required);
-  const client = changes === undefined ? "a default client" : "its client";
-  const latencies = `It meets the limits with ${client}${describeP99s(row.client.row)}.`;
-  return changes === undefined ? latencies : `${latencies} ${changes}`;
-}
-
 /** Describes the recommended settings at once, or for each engine if they differ. */
 function describeEach(tied: readonly Findings[], describe: typeof describeNarrowMargin) {
   const byText = Map.groupBy(tied, ({ advice, question }) => {
@@ -265,18 +246,12 @@ function describeEach(tied: readonly Findings[], describe: typeof describeNarrow
   });
 }
 
-function listEngines(all: readonly Findings[]): Set<string> {
-  return new Set(all.map(({ question }) => nameEngine(question)));
-}
-
 function formatEngines(all: readonly Findings[]): string {
   return all.map(({ question }) => nameEngine(question)).join(" or ");
 }
 
-function formatAll(all: readonly Findings[]): string {
-  return formatNames(
-    all.map(({ question }) => `${nameEngine(question)} on ${formatNodes(question)}`),
-  );
+function formatCombination({ question }: Findings): string {
+  return `${nameEngine(question)} on ${formatNodes(question)}`;
 }
 
 function formatNodes(question: Question): string {
@@ -300,7 +275,7 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
   const rows = group.flatMap(({ advice }) => advice!.nearest?.row ?? []);
   const nearest = recommendQuorum(rows, requirements).nearest!;
   const owner = group.find(({ advice }) => advice!.nearest?.row === nearest.row)!;
-  const name = `${formatAll([owner])}, with ${formatQuorumName(nearest.row)}`;
+  const name = `${formatCombination(owner)}, with ${formatQuorumName(nearest.row)}`;
   const misses = describeShortfalls(nearest, requirements);
   if (isUndecided(nearest, requirements))
     return { status: "undecided", text: `Undecided: ${name}, may qualify, but ${misses}.` };
@@ -315,5 +290,5 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
 function describeFanOut(tied: readonly Findings[]): string | undefined {
   const first = tied.find(offersFanOut);
   if (first === undefined) return undefined;
-  return `${tied.length === 1 ? "" : `With ${formatAll([first])}: `}${first.fanOut!.text}`;
+  return `${tied.length === 1 ? "" : `With ${formatCombination(first)}: `}${first.fanOut!.text}`;
 }

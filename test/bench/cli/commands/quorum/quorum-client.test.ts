@@ -159,10 +159,10 @@ test("fan-out r is compared with the digests and the read repair of that client"
   expect(fanOut!.text).toMatch(/fan-out r ties with all .*median 11\.0\sms against 11\.0\sms/);
 });
 
-test("a sizing names the client, and its latencies", async () => {
+test("a sizing names the client, and how to set it", async () => {
   const { sizing } = await ask(`${QUORUM} --nodes 3`, [10, 40, 11]);
   expect(sizing![0]!.engines[0]!.readMode).toMatchObject({ digests: false });
-  expect(sizing![0]!.text).toMatch(/with QUORUM, without digests\. .*11\.0\sms.*--digests off/);
+  expect(sizing![0]!.text).toMatch(/with QUORUM, without digests\. .*--digests off/);
 });
 
 test("the commands and experiments accept the client that the answer prints", async () => {

@@ -112,7 +112,7 @@ test("the commands and experiments accept what the recommendation prints", async
 test("recommends fan-out r in a sizing if only that meets a limit", async () => {
   const { exit, sizing } = await ask(`${ONE} --p99 8 --nodes 3`, 6);
   expect(exit).toBe(0);
-  expect(sizing![0]!.text).toMatch(/^Recommended: .* using fan-out r and hedging\. .* 6\.00\sms/);
+  expect(sizing![0]!.text).toMatch(/^Recommended: .* using fan-out r and hedging\. .*--fan-out r/);
 });
 
 test("recommends nothing if the run with fan-out r fails a check", async () => {

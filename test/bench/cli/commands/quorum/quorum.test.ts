@@ -212,9 +212,7 @@ describe("a sweep over quorums", () => {
     expect(out.match(/recommended/gi)).toEqual(["Recommended"]);
     expect(out).toMatch(/^ONE +ONE +\* /m);
     const verbose = (await cli(...args, "--verbose")).out;
-    expect(verbose).toMatch(
-      /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*run-to-run variation is unknown/,
-    );
+    expect(verbose).toMatch(/run-to-run variation is unknown/);
     expect(verbose).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
     expect(verbose).toMatch(/^ONE +ONE \* .*^Recommended: ONE, /ms);
     expect(verbose).toContain("No operation failed and no update was lost.");
