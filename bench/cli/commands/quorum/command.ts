@@ -8,12 +8,10 @@ import { isUndecided } from "../../../methods/quorum/advice.ts";
 import { describeHedging } from "../../../methods/quorum/answer/hedging.ts";
 import { type Findings, hasRequirements } from "../../../methods/quorum/findings.ts";
 import { prepareQuorum, type QuorumDetails } from "../../../methods/quorum/method.ts";
-import { countNodes } from "../../../methods/quorum/questions.ts";
 import { QUORUM_FIELDS } from "../../../methods/quorum/spec.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import type { Spec } from "../../../spec/fields.ts";
 import { Exit } from "../../../system/usage.ts";
-import { hasSeparateNodes } from "../../../targets.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
@@ -122,20 +120,8 @@ async function readTlsSource(tls: string): Promise<LoadSource> {
 
 function suggestAfterQuorum(
   finished: FinishedCommand,
-  { answers, sizings }: QuorumDetails,
+  { answers }: QuorumDetails,
 ): NextStep | Promise<NextStep> {
-  const { dc, rate, target } = answers[0]!.question.values;
-  const nodes = Math.max(...answers.map(({ question }) => countNodes(question)));
-  // With data centres, `--nodes` counts the nodes of each.
-  const listed = Math.max(...answers.map(({ question }) => Number(question.values.nodes ?? 0)));
-  const count = dc === undefined ? nodes : listed;
-  const isOverloaded = answers.some(({ question, advice }) => {
-    const shortfalls = countNodes(question) === nodes ? advice?.nearest?.shortfalls : undefined;
-    return shortfalls?.some(({ kind }) => kind === "overloaded");
-  });
-  const canGrow = rate !== undefined && count > 0 && hasSeparateNodes(target);
-  if (canGrow && isOverloaded && sizings?.some(({ document }) => document.status === "unmet"))
-    return suggestVariant(finished, "try more nodes", { nodes: [`${2 * count}`] });
   if (answers.some((each) => each.isWithheld || each.failedCheck || hasRequirements(each.question)))
     return suggestReportStep(finished);
   return suggestVariant(finished, "find the fastest setting without stale reads", {

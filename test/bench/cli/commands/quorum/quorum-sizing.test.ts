@@ -137,14 +137,9 @@ describe("the answer", () => {
     expect((await run("--engine lsm,hashlog")).exit).toBe(1);
   });
 
-  test("suggests more nodes after an overload, and a limit if there is none", async () => {
-    const run = (line: string) => {
-      return cliWith(plant({}, { opsPerSec: () => 500 }), ...`quorum ${SMALL} ${line}`.split(" "));
-    };
-    const { out, err } = await run(ASKED);
-    expect(out + err).toMatch(/next, to try more nodes.* --nodes 12 /);
-    expect((await run(`${ASKED} --dc eu,us`)).err).toMatch(/try more nodes.* --nodes 12 /);
-    expect((await run("--nodes 3,6")).out).toContain("One answer across engines and nodes needs");
+  test("asks for a limit if there is none", async () => {
+    const { out } = await cliWith(plant({}), ...`quorum ${SMALL} --nodes 3,6`.split(" "));
+    expect(out).toContain("One answer across engines and nodes needs");
   });
 
   test.each([
