@@ -5,7 +5,9 @@ import { formatCountWithNoun, formatRoughly } from "../../../reports/format.ts";
 import { describeCompleted } from "../../plan/format-plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { formatQuestionLabel } from "./findings.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { isSimulated } from "../../targets.ts";
+import { formatQuestionLabel, hasRequirements } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
 import { planSurvey, type SurveyPlan } from "./search/search.ts";
@@ -32,11 +34,10 @@ export async function describePlan(
   const remaining = trials.filter(({ key }) => !scheduler.isDone(key));
   const done = countRuns(trials) - countRuns(remaining);
   const estimatedMs = await scheduler.estimateMs(remaining.flatMap(({ estimated }) => estimated));
-  const further = [...new Set(planned.flatMap((plan) => plan.possibleRuns))];
   const common = planned[0]!.leftOut.filter((reason) => {
     return planned.every(({ leftOut }) => leftOut.includes(reason));
   });
-  const mayAddRuns = further.length > 0;
+  const mayAddRuns = planned.some(({ question }) => mayNeedMoreRuns(question));
   const { repeats } = planned[0]!.question;
   const isShared = trials.length < countRuns(trials);
   const settings = [
@@ -56,11 +57,15 @@ export async function describePlan(
       ...planned.flatMap((plan) => listSettings(plan, common)),
       ...(planned.length > 1 && common.length > 0 ? ["in every combination:"] : []),
       ...common.map((reason) => `  skipped: ${reason}`),
-      ...(mayAddRuns
-        ? ["runs that may follow, depending on the results:", ...further.map((text) => `  ${text}`)]
-        : []),
     ],
   };
+}
+
+/** Requirements steer the search (search.ts), and distant replicas need a paced run (pacing.ts). */
+function mayNeedMoreRuns(question: Question): boolean {
+  const { run, cluster } = question;
+  if (hasRequirements(question) || cluster.wanMs > 0) return true;
+  return isSimulated(run) && loadLatencyModel(cluster.latency).remoteMs > 0;
 }
 
 function countRuns(trials: readonly SweepTrial[]): number {

@@ -24,10 +24,6 @@ const PACED_LOAD = { kind: "open", arrivals: "constant", schedule: "client" } as
 /** An open loop may have thousands of clients, each of which would get only a few operations. */
 const PACED_CLIENTS_MAX = 64;
 
-export function canKillNodes({ target }: PlannedRun): boolean {
-  return getStoreTarget(target).detectionMs !== undefined;
-}
-
 interface Loss {
   readonly kind: "kill" | "dc-loss";
   readonly of: readonly string[];

@@ -13,13 +13,11 @@
 //  5. At a simulated rate, it runs again at a rate that is higher by the model's error.
 
 import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
-import { loadLatencyModel } from "../../../spec/latency-model.ts";
 import {
   type ByCentre,
   quorumsAlwaysOverlap,
   sumCentreCounts,
 } from "../../../stores/cluster/measured-cluster.ts";
-import { isSimulated } from "../../../targets.ts";
 import {
   findComputedShortfalls,
   isDurable,
@@ -39,7 +37,6 @@ import {
 } from "../pairs.ts";
 import type { GivenLevels, Question } from "../questions.ts";
 import { computeGuarantees } from "../summary.ts";
-import { canKillNodes } from "./losses.ts";
 import type { QuorumSurvey } from "./survey.ts";
 
 /** Measures all settings that the answer needs. Resolves to whether that includes skipped ones. */
@@ -97,8 +94,6 @@ export interface SurveyPlan {
   readonly quorums: readonly Quorum[];
   /** Why some settings are skipped. */
   readonly leftOut: readonly string[];
-  /** Descriptions of the runs that may follow, depending on the results. */
-  readonly possibleRuns: readonly string[];
 }
 
 export async function planSurvey(question: Question): Promise<SurveyPlan> {
@@ -108,14 +103,11 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     levels,
     requirements,
   } = question;
-  const further = describeFurtherRuns(question);
-  if (levels === undefined) {
-    const counts = skipExcluded(listCounts(Number(values.n)), replicas, requirements);
-    return { ...counts, possibleRuns: further };
-  }
+  if (levels === undefined)
+    return skipExcluded(listCounts(Number(values.n)), replicas, requirements);
   if (levels.isTied) {
     const quorums = levels.reads!.map((level) => ({ read: { level }, write: { level } }));
-    return { quorums, leftOut: [], possibleRuns: further };
+    return { quorums, leftOut: [] };
   }
   const plans = await Promise.all(
     splitNamedLevels(levels).map((part) => planLevels(replicas, requirements, part)),
@@ -123,7 +115,6 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
   return {
     quorums: plans.flatMap(({ quorums }) => quorums),
     leftOut: plans.flatMap(({ leftOut }) => leftOut),
-    possibleRuns: further,
   };
 }
 
@@ -139,7 +130,7 @@ async function planLevels(
   replicas: ByCentre,
   requirements: QuorumRequirements,
   levels: GivenLevels,
-): Promise<Pick<SurveyPlan, "quorums" | "leftOut">> {
+): Promise<SurveyPlan> {
   if (requirements.staleness === undefined) {
     const usual = listUsualPairs(replicas, levels);
     // Whether the search for durable pairs is needed depends on the best of the other pairs.
@@ -170,7 +161,7 @@ function skipExcluded(
   quorums: readonly Quorum[],
   replicas: ByCentre,
   required: QuorumRequirements,
-): Pick<SurveyPlan, "quorums" | "leftOut"> {
+): SurveyPlan {
   const reasons = quorums.map((quorum) => {
     const level = quorum.read.level === quorum.write.level ? (quorum.read.level ?? null) : null;
     const setting = { ...computeGuarantees(replicas, quorum), n: sumCentreCounts(replicas), level };
@@ -181,39 +172,6 @@ function skipExcluded(
   const kept = quorums.filter((_, i) => reasons[i] === undefined);
   if (kept.length === 0) return { quorums, leftOut: [] };
   return { quorums: kept, leftOut: reasons.filter((reason) => reason !== undefined) };
-}
-
-function describeFurtherRuns(question: Question): string[] {
-  const { run, cluster, levels, requirements } = question;
-  const searchesLevels = levels !== undefined && !levels.isTied;
-  const hasLimit = requirements.staleness !== undefined;
-  const hasLoss = requiresLossTolerance(requirements);
-  const hasDistance =
-    cluster.wanMs > 0 || (isSimulated(run) && loadLatencyModel(cluster.latency).remoteMs > 0);
-  return [
-    searchesLevels &&
-      hasLimit &&
-      "other pairs of levels, until the cheapest one within the staleness limit is found",
-    searchesLevels &&
-      hasLoss &&
-      "the cheapest pairs that preserve acknowledged writes during a loss, if the best does not",
-    hasDistance &&
-      "a slower rerun of each setting that may read stale data, if its run was too short",
-    isSimulated(run) &&
-      hasLimit &&
-      hasLoss &&
-      "a run under each loss, for each setting that meets the staleness limit without a guarantee",
-    canKillNodes(run) &&
-      hasLoss &&
-      "a run with the lost nodes killed, for each setting that meets all other requirements",
-    cluster.repair === "off" &&
-      Object.keys(requirements).length > 0 &&
-      "a run of each setting that may win with a default client, and with others if that is slow",
-    run.offer.kind === "open" &&
-      cluster.costs !== undefined &&
-      "a run of the recommended setting at a rate that is higher by the model's error",
-    considersFanOut(question) && "a run of the best setting with fan-out r",
-  ].filter((text) => text !== false);
 }
 
 /** Every R and W, ordered by R and then W. */
@@ -300,10 +258,7 @@ const MIXED_PAIRS: readonly Quorum[] = [
  * Lists the pairs to measure without a staleness limit: each level for both reads and writes, plus
  * common mixed pairs.
  */
-function listUsualPairs(
-  replicas: ByCentre,
-  { reads, writes }: GivenLevels,
-): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {
+function listUsualPairs(replicas: ByCentre, { reads, writes }: GivenLevels): SurveyPlan {
   const all = listSurvivingLevels(replicas, {});
   if (reads !== undefined || writes !== undefined) {
     const quorums = (reads ?? all).flatMap((read) => {

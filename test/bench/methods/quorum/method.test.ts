@@ -154,15 +154,12 @@ describe("a dry run", () => {
     expect(fs.existsSync(out)).toBe(false);
   });
 
-  test("lists the runs that depend on earlier results", async () => {
+  test("says that further runs depend on earlier results", async () => {
     const args = "--dc a:3,b:3,c:3 --wan 40ms --staleness 0.01 --survive dc=1 --dry-run";
     const { out } = await cli("quorum", ...args.split(" "));
     expect(out).toContain(
       "more runs may follow, depending on the results\n  LOCAL_ONE " +
         "for reads and QUORUM for writes\n",
-    );
-    expect(out).toMatch(
-      /on the results:\n {2}other pairs.*\n.*acknowledged.*\n.*slower rerun.*\n.*each loss/,
     );
   });
 });
