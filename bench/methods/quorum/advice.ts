@@ -402,8 +402,6 @@ function findSurvivalShortfalls(
   const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
   const { surviveNodes = 0, surviveCentres = 0 } = requirements;
   if (survives === undefined) {
-    // In a sloppy quorum, fallback nodes replace lost replicas.
-    if (row.sloppy) return [];
     const tolerated = [
       { kind: "survive", of: "reads", nodes: n - r },
       { kind: "survive", of: "writes", nodes: n - w },

@@ -27,8 +27,6 @@ import {
 import { isAttached } from "../../targets.ts";
 import { DEFAULT_OPERATIONS, HORIZON_MS_MIN } from "./rate.ts";
 
-const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
-
 const UNCHECKED_READS = { staleReadFraction: null, staleReadInterval: [0, 1] as [number, number] };
 
 /** Summarizes a run on a cluster. It has no `staleness` if its workload is a file. */
@@ -128,12 +126,12 @@ function computeRunGuarantees(
   { cluster }: Row,
   { target, cluster: planned }: PlannedRun,
 ): Guarantees {
-  const { n, conflicts, sloppy = false } = cluster!;
+  const { n } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
   const usesPlannedReplicas = !isAttached(target) && cluster!.replicas === undefined;
   const replicas =
     cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
-  return computeGuarantees(replicas, planned!, sloppy, conflicts === "linearizable");
+  return computeGuarantees(replicas, planned!);
 }
 
 /**
@@ -142,21 +140,17 @@ function computeRunGuarantees(
  */
 export function computeGuarantees(
   replicas: ByCentre,
-  quorum: Pick<MeasuredCluster, "read" | "write">,
-  sloppy = false,
-  isLinearizable = false,
+  { read, write }: Pick<MeasuredCluster, "read" | "write">,
 ): Guarantees {
-  // A linearizable keyspace needs a majority for each key.
-  const { read, write } = isLinearizable ? MAJORITY_LEVELS : quorum;
   const guarantees = {
     r: countAwaitedReplicas(replicas, read, "read"),
     w: countAwaitedReplicas(replicas, write, "write"),
     // Whether every read is guaranteed to see all acknowledged writes.
-    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
+    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write }),
     // The largest losses that acknowledged writes survive.
-    durableAgainst: countDurableLosses(replicas, write, sloppy),
+    durableAgainst: countDurableLosses(replicas, write),
   };
-  if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;
+  if (read.level === undefined || write.level === undefined) return guarantees;
   const readsSurvive = countTolerableLosses(replicas, read, "read");
   const writesSurvive = countTolerableLosses(replicas, write, "write");
   const survives = {
