@@ -172,24 +172,13 @@ function parseNumber(
   }
   const text = cell.replace(",", ".");
   const value = NUMBER.test(text) ? Number(text) : Number.NaN;
-  if (Number.isNaN(value)) {
-    throw new LatencyFileError(
-      line,
-      `${column} ${quoteInput(cell)} is not a number: expected ${expected}`,
-    );
-  }
-  if (value < 0) {
-    throw new LatencyFileError(
-      line,
-      `${column} ${quoteInput(cell)} is negative: expected ${expected}`,
-    );
-  }
-  if (value > max) {
-    throw new LatencyFileError(
-      line,
-      `${column} ${quoteInput(cell)} is too large: expected ${expected}`,
-    );
-  }
+  const refuse = (problem: string) => {
+    const message = `${column} ${quoteInput(cell)} is ${problem}: expected ${expected}`;
+    return new LatencyFileError(line, message);
+  };
+  if (Number.isNaN(value)) throw refuse("not a number");
+  if (value < 0) throw refuse("negative");
+  if (value > max) throw refuse("too large");
   return value;
 }
 
