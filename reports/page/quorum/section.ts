@@ -202,11 +202,7 @@ const STALENESS_COLUMNS: readonly MetricColumn[] = [
     read: fromStaleness((s) => s.versionsBehindMax),
     format: formatCount,
   },
-  {
-    name: "Staleness, p50",
-    read: fromStaleness((s) => s.behindMs?.p50),
-    format: formatDuration,
-  },
+  STALENESS_P50,
   { name: "p99", read: fromStaleness((each) => each.behindMs?.p99), format: formatDuration },
   { name: "max", read: fromStaleness((each) => each.behindMs?.max), format: formatDuration },
   { name: "Writes acknowledged", read: fromStaleness((each) => each.writes), format: formatCount },
@@ -265,16 +261,9 @@ export function renderQuorumSection(
     return new Set(lines.map((line) => text(getFirstRow(line)))).size === 1;
   });
   const where = allHaveParameters ? "for all settings" : "for all settings that have the parameter";
-  const shared = constantColumns
-    .map(({ describeShared, ...column }) => ({
-      describeShared,
-      text: listDistinctValues(column, lines)[0],
-    }))
-    .filter(
-      (each): each is { describeShared: ParameterColumn["describeShared"]; text: string } =>
-        each.text !== undefined,
-    )
-    .map(({ describeShared, text }) => describeShared?.(text) ?? text);
+  const shared = constantColumns.flatMap((column) => {
+    return listDistinctValues(column, lines).map((text) => column.describeShared?.(text) ?? text);
+  });
   const lostUpdates = lines[0] && explainLostUpdates(rows, lines[0].subject.measuredBy);
   const markup = html`<div id="quorums">
 <p class="conditions">The same ${where}: ${shared.join(" · ")}</p>

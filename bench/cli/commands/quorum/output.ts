@@ -26,6 +26,7 @@ import {
 } from "../../../methods/quorum/answer/read-mode.ts";
 import { formatSizing } from "../../../methods/quorum/answer/result.ts";
 import type { Sizing } from "../../../methods/quorum/answer/sizing.ts";
+import { summarizeOutage } from "../../../methods/quorum/answer/stored-advice.ts";
 import { listTradeoffs } from "../../../methods/quorum/answer/tradeoffs.ts";
 import {
   type Findings,
@@ -196,15 +197,13 @@ export function formatOverview(answers: readonly Findings[]): TextLine[] {
   const lines = answers.map((findings) => {
     const { question, advice } = findings;
     const best = advice?.best && getRecommendedValues(advice.best);
-    const lossP99s = (best?.duringLoss ?? []).flatMap((loss) => {
-      return [loss.readLatencyNs.p99, loss.writeLatencyNs.p99];
-    });
+    const outage = best?.duringLoss && summarizeOutage(best.duringLoss);
     return [
       ...names.map((name) => String(question.factors[name] ?? "")),
       formatAdvice(findings),
       formatNanoseconds(best?.readLatencyNs.p99 || undefined),
       formatNanoseconds(best?.writeLatencyNs.p99 || undefined),
-      ...(hasLoss ? [formatNanoseconds(Math.max(0, ...lossP99s) || undefined)] : []),
+      ...(hasLoss ? [formatNanoseconds(outage?.p99Ns || undefined)] : []),
     ];
   });
   const p99s = ["read p99", "write p99", ...(hasLoss ? ["p99 during the loss"] : [])];
