@@ -379,13 +379,12 @@ function countSpareCentres(
  * Returns the largest losses that leave a copy of every acknowledged write, if the replicas or data
  * centres are destroyed just after the acknowledgement.
  */
-export function countDurableLosses(replicas: ByCentre, write: Consistency, sloppy = false): Losses {
+export function countDurableLosses(replicas: ByCentre, write: Consistency): Losses {
   const perClientCentre = listClientCentres(replicas).map((dc) => {
     const { nodes, primaries, perDc } = computeQuorumNeedInCentre(replicas, dc, write, "write");
     // A write at ANY has one copy, which may be a hint.
     const copies = Math.max(1, nodes, primaries, sumRequiredNodes(perDc));
-    // Fallback nodes may all be in one data centre.
-    const spread = countCentresHolding(replicas, sloppy ? primaries : copies);
+    const spread = countCentresHolding(replicas, copies);
     return { copies, centres: Math.max(1, perDc.length, spread) };
   });
   return {
