@@ -7,6 +7,7 @@ import type { Capabilities, Engine, EngineModule, EngineOptions } from "../engin
 import { EngineError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { openEngine } from "../registry.ts";
+import { isEmptyFolder } from "../storage/folder.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import type { LevelManifest } from "./abstract.ts";
 import { LevelError } from "./level-error.ts";
@@ -61,11 +62,6 @@ export function pickLevelOptions<K, V>(
 }
 
 /**
- * Matches directory entries that do not count as data: lock files, lost+found and temporary files.
- */
-const NON_DATA_FILE = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
-
-/**
  * The capabilities that an engine given by name must have, because the manifest is created before
  * the engine is loaded.
  */
@@ -107,9 +103,9 @@ export async function openLevelEngine(
   options: OpenOptions,
 ): Promise<Engine> {
   checkOptions({ ...options, dir: location });
-  const { createIfMissing, errorIfExists } = options;
+  const { createIfMissing, errorIfExists, fileSystem = nodeFileSystem } = options;
   const name = typeof engine === "string" ? engine : engine.name;
-  if (errorIfExists && hasData(location, options)) {
+  if (errorIfExists && !isEmptyFolder(fileSystem, location)) {
     throw new LevelError(
       "LEVEL_DATABASE_EXISTS",
       `${location} exists and is not empty, and errorIfExists is true`,
@@ -138,9 +134,4 @@ async function openByName(name: string, given: Parameters<typeof openEngine>[1])
       `module (loadEngine("${name}")) instead of its name, so that the ` +
       "database's `supports` can reflect this",
   );
-}
-
-function hasData(location: string, options: OpenOptions): boolean {
-  const { fileSystem = nodeFileSystem } = options;
-  return fileSystem.listSync(location).some((name) => !NON_DATA_FILE.test(name));
 }

@@ -9,6 +9,7 @@ import type { EngineError } from "../../../engines/errors.ts";
 import { RingbenchLevel } from "../../../engines/level/level.ts";
 import { LevelError } from "../../../engines/level/level-error.ts";
 import { loadEngine } from "../../../engines/registry.ts";
+import { SEAL_NAME } from "../../../engines/storage/folder.ts";
 import { inTempDir } from "../support/stores.ts";
 import { expectOpenFailure, LEVEL_ENGINES } from "./databases.ts";
 
@@ -38,6 +39,16 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       expect(cause.message).toContain(location);
       expect((cause.cause as EngineError).code).toBe("ENGINE_NOT_FOUND");
       expect(fs.readdirSync(dir)).toEqual([]);
+    });
+  });
+
+  it("opens a folder with errorIfExists if an engine would count it as empty", async () => {
+    await inTempDir(async (dir) => {
+      fs.writeFileSync(path.join(dir, SEAL_NAME), "");
+      const db = new RingbenchLevel(dir, { engine, errorIfExists: true });
+      await db.open();
+      expect(db.status).toBe("open");
+      await db.close();
     });
   });
 
