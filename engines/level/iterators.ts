@@ -1,7 +1,7 @@
 // The iterators of a database, for entries, keys and values. They see the state at their creation,
 // or that of a given snapshot.
 
-import type { Engine, MaybePromise, Snapshot } from "../engine.ts";
+import type { Engine, MaybePromise } from "../engine.ts";
 import {
   EntryIteratorBase,
   type IteratorConstructor,
@@ -12,17 +12,9 @@ import {
   ValueIteratorBase,
 } from "./abstract.ts";
 import { createLevelAbortError, toLevelError, toLevelOpenError } from "./level-error.ts";
-import { RangeReader, type ReadRange } from "./range-reader.ts";
-import { ChunkBytesCopier, copyBytes, type Format } from "./text.ts";
-
-/** Encoded bounds from abstract-level; here `gte` and `lte` take precedence over `gt` and `lt`. */
-export interface RangeOptions {
-  readonly gt?: Stored;
-  readonly gte?: Stored;
-  readonly lt?: Stored;
-  readonly lte?: Stored;
-  readonly reverse: boolean;
-}
+import { LevelSnapshot } from "./level-store.ts";
+import { type RangeOptions, RangeReader } from "./range-reader.ts";
+import { ChunkBytesCopier, type Format } from "./text.ts";
 
 /** The options that abstract-level passes to `_iterator`, `_keys` and `_values`. */
 export interface IteratorOptions extends RangeOptions {
@@ -32,6 +24,7 @@ export interface IteratorOptions extends RangeOptions {
   readonly keys?: boolean;
   readonly values?: boolean;
   readonly signal?: AbortSignal;
+  readonly snapshot?: unknown;
   /** `nextv` stops after the item that exceeds this size, as in classic-level. Default: 16 KiB. */
   readonly highWaterMarkBytes?: number;
 }
@@ -50,31 +43,13 @@ export const ValueIterator = defineIteratorClass(
   () => false,
 );
 
-type ItemIterator<TBase> = new (
-  db: Owner,
-  engine: Engine,
-  options: IteratorOptions,
-  snapshot: Snapshot | undefined,
-) => TBase;
+type ItemIterator<TBase> = new (db: Owner, engine: Engine, options: IteratorOptions) => TBase;
 
 /** Converts records to items that own their memory. */
 interface ItemConverter<T> {
   readonly convert: (record: RangeReader) => T;
   /** Returns the size of all keys and values converted so far. */
   readonly countBytes: () => number;
-}
-
-/** Copies the range, including its bounds. */
-export function copyReadRange(options: RangeOptions, keysOnly: boolean): ReadRange {
-  const { gt, gte, lt, lte, reverse } = options;
-  return {
-    gt: gt === undefined ? undefined : copyBytes(gt),
-    gte: gte === undefined ? undefined : copyBytes(gte),
-    lt: lt === undefined ? undefined : copyBytes(lt),
-    lte: lte === undefined ? undefined : copyBytes(lte),
-    reverse,
-    keysOnly,
-  };
 }
 
 function defineIteratorClass<TBase, T>(
@@ -87,15 +62,10 @@ function defineIteratorClass<TBase, T>(
     readonly #items: ItemReader<T>;
     readonly #bytesMax: number;
 
-    constructor(
-      db: Owner,
-      engine: Engine,
-      options: IteratorOptions,
-      snapshot: Snapshot | undefined,
-    ) {
+    constructor(db: Owner, engine: Engine, options: IteratorOptions) {
       // The reader is opened first, because the base constructor registers the iterator with the
       // database, which may then close it even if construction fails.
-      const reader = openReader(engine, copyReadRange(options, keysOnly(options)), snapshot);
+      const reader = openReader(engine, options, keysOnly(options));
       super(db, options);
       this.#items = new ItemReader(reader, createConverter(options), options.signal);
       this.#bytesMax = options.highWaterMarkBytes ?? HIGH_WATER_MARK_BYTES;
@@ -115,7 +85,7 @@ function defineIteratorClass<TBase, T>(
     }
 
     _seek(target: Stored): void {
-      this.#items.seek(copyBytes(target));
+      this.#items.seek(target);
     }
 
     _close(): Promise<void> {
@@ -126,9 +96,10 @@ function defineIteratorClass<TBase, T>(
 }
 
 /** Opens a reader immediately, so that it does not see later writes. */
-function openReader(engine: Engine, range: ReadRange, snapshot: Snapshot | undefined): RangeReader {
+function openReader(engine: Engine, options: IteratorOptions, keysOnly: boolean): RangeReader {
+  const snapshot = LevelSnapshot.engineSnapshot(options.snapshot, engine);
   try {
-    return new RangeReader(engine, range, snapshot);
+    return new RangeReader(engine, options, keysOnly, snapshot);
   } catch (error) {
     throw toLevelOpenError(error);
   }
@@ -223,7 +194,7 @@ class ItemReader<T> {
     return items;
   }
 
-  seek(target: Uint8Array): void {
+  seek(target: Stored): void {
     this.#reader.seek(target);
   }
 

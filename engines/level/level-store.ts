@@ -17,9 +17,8 @@ import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise, Snapshot } from "../engine.ts";
 import { canOverlapGets } from "../overlapped-get.ts";
 import { type Owner, SnapshotBase, type Stored, type SyncOption } from "./abstract.ts";
-import { copyReadRange, type RangeOptions } from "./iterators.ts";
 import { LevelError, toLevelError, toLevelWriteError } from "./level-error.ts";
-import { RangeReader } from "./range-reader.ts";
+import { type RangeOptions, RangeReader } from "./range-reader.ts";
 import { type Format, TextEncoding, toLevelFormat } from "./text.ts";
 
 /** The number of keys that `clear` deletes per batch. */
@@ -98,13 +97,8 @@ export class LevelStore {
   }
 
   async has(keys: readonly Stored[], snapshot: unknown): Promise<boolean[]> {
-    const found: boolean[] = new Array(keys.length);
-    for (let i = 0; i < keys.length; i++) {
-      let value = this.#read(keys[i]!, snapshot, false);
-      if (value instanceof Promise) value = await value;
-      found[i] = value !== undefined;
-    }
-    return found;
+    const values = await this.getMany(keys, "view", snapshot);
+    return values.map((value) => value !== undefined);
   }
 
   put(key: Stored, value: Stored, sync: boolean): MaybePromise<void> {
@@ -220,7 +214,7 @@ export class LevelStore {
   async #deleteRange(range: ClearRange, sync: boolean): Promise<void> {
     const { engine } = this;
     const snapshot = LevelSnapshot.engineSnapshot(range.snapshot, engine);
-    const reader = new RangeReader(engine, copyReadRange(range, true), snapshot);
+    const reader = new RangeReader(engine, range, true, snapshot);
     const batch = new WriteBatch();
     let left = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
     try {
@@ -281,32 +275,24 @@ export class LevelSnapshot extends SnapshotBase {
   }
 }
 
-/** Passes the operations to the engine; with `sync` it settles when they are durable. */
-type Commit = (batch: WriteBatch, sync: boolean) => MaybePromise<void>;
-
 // `db.batch().put(...).del(...).write()`: operations are collected in a WriteBatch, and written
 // together.
 
 export class ChainedBatch extends AbstractChainedBatch<Owner, unknown, unknown> {
   readonly #operations = new WriteBatch();
-  readonly #commit: Commit;
-  readonly #keys: TextEncoding;
-  readonly #values: TextEncoding;
+  readonly #store: LevelStore;
 
-  /** The encodings are shared with the database, as they keep no state between calls. */
-  constructor(db: Owner, commit: Commit, keys: TextEncoding, values: TextEncoding) {
+  constructor(db: Owner, store: LevelStore) {
     super(db);
-    this.#commit = commit;
-    this.#keys = keys;
-    this.#values = values;
+    this.#store = store;
   }
 
   protected _put(key: Stored, value: Stored): void {
-    this.#operations.put(this.#keys.encode(key), this.#values.encode(value));
+    this.#operations.put(this.#store.keys.encode(key), this.#store.values.encode(value));
   }
 
   protected _del(key: Stored): void {
-    this.#operations.delete(this.#keys.encode(key));
+    this.#operations.delete(this.#store.keys.encode(key));
   }
 
   protected _clear(): void {
@@ -314,7 +300,7 @@ export class ChainedBatch extends AbstractChainedBatch<Owner, unknown, unknown> 
   }
 
   protected async _write(options: SyncOption): Promise<void> {
-    await this.#commit(this.#operations, options.sync === true);
+    await this.#store.commit(this.#operations, options.sync === true);
   }
 
   protected async _close(): Promise<void> {

@@ -9,7 +9,6 @@
 
 import path from "node:path";
 import type { AbstractChainedBatch } from "abstract-level";
-import type { WriteBatch } from "../batch.ts";
 import type { Engine, EngineModule, MaybePromise } from "../engine.ts";
 import { LevelBase, type Owner, type Stored, type SyncOption } from "./abstract.ts";
 import { EntryIterator, type IteratorOptions, KeyIterator, ValueIterator } from "./iterators.ts";
@@ -140,9 +139,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
   }
 
   _chainedBatch(): AbstractChainedBatch<this, K, V> {
-    const store = this.#requireStore();
-    const commit = (batch: WriteBatch, sync: boolean) => store.commit(batch, sync);
-    const batch: unknown = new ChainedBatch(this.#owner, commit, store.keys, store.values);
+    const batch: unknown = new ChainedBatch(this.#owner, this.#requireStore());
     return batch as AbstractChainedBatch<this, K, V>;
   }
 
@@ -150,22 +147,16 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
     return this.#requireStore().clear(options, options.sync === true);
   }
 
-  _iterator(options: IteratorOptions & SnapshotOption): object {
-    const { engine } = this;
-    const snapshot = LevelSnapshot.engineSnapshot(options.snapshot, engine);
-    return new EntryIterator(this.#owner, engine, options, snapshot);
+  _iterator(options: IteratorOptions): object {
+    return new EntryIterator(this.#owner, this.engine, options);
   }
 
-  _keys(options: IteratorOptions & SnapshotOption): object {
-    const { engine } = this;
-    const snapshot = LevelSnapshot.engineSnapshot(options.snapshot, engine);
-    return new KeyIterator(this.#owner, engine, options, snapshot);
+  _keys(options: IteratorOptions): object {
+    return new KeyIterator(this.#owner, this.engine, options);
   }
 
-  _values(options: IteratorOptions & SnapshotOption): object {
-    const { engine } = this;
-    const snapshot = LevelSnapshot.engineSnapshot(options.snapshot, engine);
-    return new ValueIterator(this.#owner, engine, options, snapshot);
+  _values(options: IteratorOptions): object {
+    return new ValueIterator(this.#owner, this.engine, options);
   }
 
   _snapshot(options: object): LevelSnapshot {

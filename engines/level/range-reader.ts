@@ -14,37 +14,35 @@
 //  I3. The position is within the chunk, or at its end.
 
 import assert from "node:assert";
-import type { Cursor, Engine, MaybePromise, ScanChunk, Snapshot } from "../engine.ts";
+import type { Cursor, Engine, MaybePromise, ScanChunk, ScanOptions, Snapshot } from "../engine.ts";
 import { yieldToEventLoop } from "../storage/machine.ts";
+import type { Stored } from "./abstract.ts";
 
 /** The reader yields to the event loop after this many records. */
 const RECORDS_PER_YIELD = 1000;
 
-export interface ReadRange {
-  /** The exclusive lower bound. The inclusive `gte` takes precedence, unlike in ScanOptions. */
-  readonly gt?: Uint8Array | undefined;
-  readonly gte?: Uint8Array | undefined;
-  /** The exclusive upper bound. The inclusive `lte` takes precedence. */
-  readonly lt?: Uint8Array | undefined;
-  readonly lte?: Uint8Array | undefined;
+/** Encoded bounds from abstract-level; here `gte` and `lte` take precedence over `gt` and `lt`. */
+export interface RangeOptions {
+  readonly gt?: Stored;
+  readonly gte?: Stored;
+  readonly lt?: Stored;
+  readonly lte?: Stored;
   readonly reverse: boolean;
-  /** Does not read values. */
-  readonly keysOnly: boolean;
 }
+
+/** At most one bound, in the form that an engine takes. */
+type Bound = Pick<ScanOptions, "gt" | "gte" | "lt" | "lte">;
 
 export class RangeReader {
   readonly #engine: Engine;
   readonly #reverse: boolean;
   readonly #keysOnly: boolean;
-  readonly #lower: Uint8Array | undefined;
-  readonly #lowerInclusive: boolean;
-  readonly #upper: Uint8Array | undefined;
-  readonly #upperInclusive: boolean;
+  readonly #lower: Bound = {};
+  readonly #upper: Bound = {};
   readonly #snapshot: Snapshot | undefined;
   readonly #ownsSnapshot: boolean;
-  /** The key at which the next cursor starts; if set, it overrides the range's bound. */
-  #from: Uint8Array | undefined;
-  #fromInclusive = true;
+  /** Where the next cursor starts. At first, this is one of the range's bounds. */
+  #from: Bound;
   #cursor: Cursor | undefined;
   /** The number of records that the open cursor may still return. */
   #cursorLeft = 0;
@@ -56,18 +54,17 @@ export class RangeReader {
   #recordsSinceYield = 0;
   #closing: Promise<unknown> | undefined;
 
-  /**
-   * Without a snapshot the reader creates its own, if the engine supports it. The bounds are not
-   * copied, and must not be changed later.
-   */
-  constructor(engine: Engine, range: ReadRange, snapshot: Snapshot | undefined) {
+  /** Copies the bounds. Without a snapshot, it creates its own if the engine supports that. */
+  constructor(engine: Engine, range: RangeOptions, keysOnly: boolean, snapshot?: Snapshot) {
+    const { gt, gte, lt, lte, reverse } = range;
     this.#engine = engine;
-    this.#reverse = range.reverse;
-    this.#keysOnly = range.keysOnly;
-    this.#lower = range.gte ?? range.gt;
-    this.#lowerInclusive = range.gte !== undefined;
-    this.#upper = range.lte ?? range.lt;
-    this.#upperInclusive = range.lte !== undefined;
+    this.#reverse = reverse;
+    this.#keysOnly = keysOnly;
+    if (gte !== undefined) this.#lower = { gte: Buffer.from(gte) };
+    else if (gt !== undefined) this.#lower = { gt: Buffer.from(gt) };
+    if (lte !== undefined) this.#upper = { lte: Buffer.from(lte) };
+    else if (lt !== undefined) this.#upper = { lt: Buffer.from(lt) };
+    this.#from = reverse ? this.#upper : this.#lower;
     this.#ownsSnapshot = snapshot === undefined && engine.supports.snapshot;
     this.#snapshot = this.#ownsSnapshot ? engine.snapshot() : snapshot;
   }
@@ -116,12 +113,12 @@ export class RangeReader {
   }
 
   /** Moves to the first record at or after the target; in reverse, at or before it. */
-  seek(target: Uint8Array): void {
+  seek(target: Stored): void {
+    const key = Buffer.from(target);
     this.#dropCursor();
-    this.#from = Buffer.from(target);
-    this.#fromInclusive = true;
+    this.#from = this.#reverse ? { lte: key } : { gte: key };
     this.#isFirstCursor = true;
-    this.#atEnd = !this.#contains(target);
+    this.#atEnd = !this.#contains(key);
   }
 
   close(): MaybePromise<void> {
@@ -149,8 +146,8 @@ export class RangeReader {
 
   /** Closes an exhausted cursor; the next one continues after its last record. */
   #closeExhaustedCursor(): void {
-    this.#from = Buffer.from(this.#chunk!.key(this.#count - 1));
-    this.#fromInclusive = false;
+    const last = Buffer.from(this.#chunk!.key(this.#count - 1));
+    this.#from = this.#reverse ? { lt: last } : { gt: last };
     this.#dropCursor();
   }
 
@@ -158,16 +155,9 @@ export class RangeReader {
     assert(this.#cursor === undefined, "I2: a cursor is already open");
     this.#isFirstCursor = false;
     this.#cursorLeft = limit;
-    const from = this.#from;
-    const lower = this.#reverse ? this.#lower : (from ?? this.#lower);
-    const upper = this.#reverse ? (from ?? this.#upper) : this.#upper;
-    const fromLower = from !== undefined && !this.#reverse;
-    const fromUpper = from !== undefined && this.#reverse;
-    const lowerInclusive = fromLower ? this.#fromInclusive : this.#lowerInclusive;
-    const upperInclusive = fromUpper ? this.#fromInclusive : this.#upperInclusive;
     return this.#engine.scan({
-      ...(lower === undefined ? {} : lowerInclusive ? { gte: lower } : { gt: lower }),
-      ...(upper === undefined ? {} : upperInclusive ? { lte: upper } : { lt: upper }),
+      ...this.#from,
+      ...(this.#reverse ? this.#lower : this.#upper),
       reverse: this.#reverse,
       limit: Number.isFinite(limit) ? limit : -1,
       keysOnly: this.#keysOnly,
@@ -187,13 +177,14 @@ export class RangeReader {
 
   /** Whether the key is in the range. */
   #contains(key: Uint8Array): boolean {
-    if (this.#lower !== undefined) {
-      const comparison = Buffer.compare(key, this.#lower);
-      if (comparison < 0 || (comparison === 0 && !this.#lowerInclusive)) return false;
-    }
-    if (this.#upper === undefined) return true;
-    const comparison = Buffer.compare(key, this.#upper);
-    return comparison < 0 || (comparison === 0 && this.#upperInclusive);
+    const { gt, gte } = this.#lower;
+    const { lt, lte } = this.#upper;
+    return (
+      (gt === undefined || Buffer.compare(key, gt) > 0) &&
+      (gte === undefined || Buffer.compare(key, gte) >= 0) &&
+      (lt === undefined || Buffer.compare(key, lt) < 0) &&
+      (lte === undefined || Buffer.compare(key, lte) <= 0)
+    );
   }
 
   #dropCursor(): void {

@@ -33,12 +33,6 @@ export class TextEncoding {
   }
 }
 
-/** Encodes a string, or copies bytes, into newly allocated memory. */
-export function copyBytes(data: string | Uint8Array): Uint8Array {
-  // `Buffer.from` copies; `slice` of a Buffer does not.
-  return typeof data === "string" ? Buffer.from(data) : Buffer.from(data);
-}
-
 /** Converts bytes that the caller already owns to the requested format, without a copy. */
 export function toLevelFormat(bytes: Uint8Array, format: Format): string | Uint8Array {
   if (format === "view") return bytes;
