@@ -45,7 +45,7 @@ Examples:
 Exit code 1 if the latest change is a recent regression, 2 if there are too few results.
 Method, error rates, and use in CI: docs/guides/gate-history.md.`;
 
-interface HistoryFlags extends ChangeFlags {
+interface HistoryFlags {
   /** A flag of the source of runs. */
   readonly format?: string;
   readonly db?: string;
@@ -55,6 +55,11 @@ interface HistoryFlags extends ChangeFlags {
   readonly metrics?: string;
   readonly recent?: string;
   readonly out?: string;
+  readonly window: string;
+  readonly p?: string;
+  readonly minMagnitude?: string;
+  readonly minSegment?: string;
+  readonly otava?: true;
   readonly json?: true;
 }
 
@@ -204,18 +209,6 @@ function parseMetricNames(list: string): MetricRequest[] {
 /** Largest accepted value in a series; larger values could overflow when squared. */
 const VALUE_MAX = 1e100;
 
-interface ChangeFlags {
-  readonly window: string;
-  readonly p?: string;
-  readonly minMagnitude?: string;
-  readonly minSegment?: string;
-  readonly otava?: true;
-}
-
-interface SeriesFlags extends ChangeFlags {
-  readonly json?: true;
-}
-
 function addChangeFlags(command: Command): Command {
   return command
     .option(
@@ -229,7 +222,7 @@ function addChangeFlags(command: Command): Command {
     .option("--otava", "find the same change points as Apache Otava 0.8");
 }
 
-function parseChangePointSettings(flags: ChangeFlags): ChangePointSettings {
+function parseChangePointSettings(flags: HistoryFlags): ChangePointSettings {
   const likeOtava = flags.otava === true;
   if (likeOtava && flags.minSegment !== undefined) {
     throw new UsageError(
@@ -254,7 +247,7 @@ function parseChangePointSettings(flags: ChangeFlags): ChangePointSettings {
   };
 }
 
-function reportSeries(context: GateContext, file: string, flags: SeriesFlags): void {
+function reportSeries(context: GateContext, file: string, flags: HistoryFlags): void {
   const settings = parseChangePointSettings(flags);
   const values = readSeries(file);
   const valuesMin = Math.max(3, 2 * settings.minSegment);

@@ -116,12 +116,14 @@ export type AddedSet = RunSet & { readonly file?: string };
 /** Creates the file if necessary. Returns the number of new results (I1). */
 export function addToHistory(file: string, sets: readonly AddedSet[]): number {
   return withDatabase(file, { readOnly: false }, (database) => {
-    return runInTransaction(database, () => {
-      if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
-      checkHistoryFile(file, database);
-      addMissingTables(database, "main");
-      return sets.filter((set) => insert(database, set)).length;
-    });
+    // I3: this locks out other writers before the first read. After an error, closing rolls back.
+    database.exec("BEGIN IMMEDIATE");
+    if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
+    checkHistoryFile(file, database);
+    addMissingTables(database, "main");
+    const added = sets.filter((set) => insert(database, set));
+    database.exec("COMMIT");
+    return added.length;
   });
 }
 
@@ -132,28 +134,32 @@ export function readHistory(file: string): StoredMetric[] {
     addMissingTables(database, "temp");
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
-        subject, figure AS metricName, runs, result AS id, position, file
+        subject, figure AS metricName, runs, result AS id, file, revisions,
+        (result, position) IN held_up AS isHeldUp
       FROM ${ALL_METRICS} JOIN results ON results.id = result
         LEFT JOIN saved_outputs AS outputs ON outputs.id = result
+        LEFT JOIN adapters ON adapters.id = result
       ORDER BY started_at, results.id, position`;
-    const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
+    const rows = database.prepare(select).all() as unknown as (Omit<
+      StoredMetric,
+      "runs" | "isHeldUp"
+    > & {
       readonly runs: string;
       readonly id: number;
-      readonly position: number;
+      readonly isHeldUp: 0 | 1;
+      readonly revisions: string | null;
       readonly file: string | null;
     })[];
     const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
     const known = new Set(metricNames.filter(findStoredMetric));
     const texts = [...new Set(rows.map(({ configuration }) => configuration))];
     const configurations = texts.map((text) => JSON.parse(text));
-    const adapters = readAdapters(database);
-    const heldUp = readHeldUpMetrics(database);
     const inferred = new Map(
       [...Map.groupBy(rows, ({ id }) => id)].map(([id, own]) => [id, inferSlices(own)]),
     );
     return rows
       .filter(({ metricName }) => known.has(metricName))
-      .map(({ id, position, file, ...row }) => ({
+      .map(({ id, file, revisions, isHeldUp, ...row }) => ({
         ...row,
         ...(inferred.get(id)!.has(row.subject) &&
           dependsOnSlices(getMetric(row)) && { isSliced: true }),
@@ -162,8 +168,8 @@ export function readHistory(file: string): StoredMetric[] {
         configuration: alignStoredTrace(row, configurations),
         runs: JSON.parse(row.runs) as number[],
         ...(file !== null && { output: { id, file } }),
-        ...(adapters.has(id) && { adapters: adapters.get(id) }),
-        ...(heldUp.has(`${id} ${position}`) && { isHeldUp: true as const }),
+        ...(revisions !== null && { adapters: JSON.parse(revisions) }),
+        ...(isHeldUp === 1 && { isHeldUp: true as const }),
       }));
   });
 }
@@ -196,16 +202,6 @@ function formatDefinition({ revision, isSliced }: MetricDefinition): string[] {
     const applies = part.revision ? part.revision === revision : part.isSliced === isSliced;
     return applies ? text : [];
   });
-}
-
-function readAdapters(database: DatabaseSync): Map<unknown, RunSet["adapters"]> {
-  const rows = database.prepare("SELECT id, revisions FROM adapters").all();
-  return new Map(rows.map(({ id, revisions }) => [id, JSON.parse(revisions as string)]));
-}
-
-function readHeldUpMetrics(database: DatabaseSync): Set<string> {
-  const rows = database.prepare("SELECT result, position FROM held_up").all();
-  return new Set(rows.map(({ result, position }) => `${result} ${position}`));
 }
 
 /** A trace begins a new series only for the benchmark that replays it. */
@@ -303,19 +299,6 @@ function checkHistoryFile(file: string, database: DatabaseSync): void {
 
 function readPragma(database: DatabaseSync, name: string): unknown {
   return Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})[0];
-}
-
-/** Locks out other writers before the first read (I3). */
-function runInTransaction<T>(database: DatabaseSync, work: () => T): T {
-  database.exec("BEGIN IMMEDIATE");
-  try {
-    const result = work();
-    database.exec("COMMIT");
-    return result;
-  } catch (error) {
-    if (database.isTransaction) database.exec("ROLLBACK");
-    throw error;
-  }
 }
 
 /**
