@@ -48,12 +48,16 @@ export class WriteBatch implements Batch {
   static of(batch: Batch): WriteBatch {
     if (batch instanceof WriteBatch) return batch;
     checkBatch(batch);
-    const copy = new WriteBatch();
+    return new WriteBatch().addAll(batch);
+  }
+
+  /** Copies the operations of another batch to the end of this one. */
+  addAll(batch: Batch): this {
     batch.forEach((key, value) => {
-      if (value === undefined) copy.delete(key);
-      else copy.put(key, value);
+      if (value === undefined) this.delete(key);
+      else this.put(key, value);
     });
-    return copy;
+    return this;
   }
 
   get count(): number {

@@ -44,9 +44,9 @@ export type EngineErrorCode =
 
 export interface EngineErrorDetails {
   /** The path of the damaged or inaccessible file. */
-  readonly file?: string;
+  readonly file?: string | undefined;
   /** The offset in that file, in bytes. */
-  readonly offset?: number;
+  readonly offset?: number | undefined;
   readonly cause?: unknown;
 }
 
@@ -145,7 +145,7 @@ export function createReadOnlyError(cause: EngineError): EngineError {
     "ENGINE_READ_ONLY",
     `the engine is read-only after the error "${cause.message}"; ` +
       "close the engine and open it again",
-    { cause, ...(cause.file === undefined ? {} : { file: cause.file }) },
+    { cause, file: cause.file },
   );
 }
 
@@ -160,10 +160,7 @@ export function ioError(cause: unknown, context: string, file?: string): EngineE
   const isDiskFull = systemCode === "ENOSPC" || systemCode === "EDQUOT" || systemCode === "EFBIG";
 
   const code = isDiskFull ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-  return new EngineError(code, `${context}: ${getErrorMessage(cause)}`, {
-    cause,
-    ...(file === undefined ? {} : { file }),
-  });
+  return new EngineError(code, `${context}: ${getErrorMessage(cause)}`, { cause, file });
 }
 
 /**
@@ -174,7 +171,7 @@ export function ignoreIoErrors(run: () => void): void {
   try {
     run();
   } catch (error) {
-    if (error instanceof EngineError && error.code === "ENGINE_CORRUPTION") throw error;
+    if (isCorruptionError(error)) throw error;
   }
 }
 

@@ -215,21 +215,10 @@ async function loadBuiltIn(name: string, load: () => Promise<EngineModule>): Pro
   }
 }
 
-/**
- * The capabilities that every engine module must declare in `supports`. The excluded capabilities
- * are optional; engine.ts describes them all.
- */
-type RequiredCapability = Exclude<
-  keyof Capabilities,
-  | "osOnceFlushed"
-  | "weakSyncOn"
-  | "compactsOnWrites"
-  | "threads"
-  | "maxBatchWrites"
-  | "maxBatchBytes"
-  | "guaranteedBatchWrites"
-  | "guaranteedBatchBytes"
->;
+/** The capabilities that every engine module must declare in `supports`. */
+type RequiredCapability = keyof {
+  [Name in keyof Capabilities as undefined extends Capabilities[Name] ? never : Name]: true;
+};
 
 const CAPABILITY_TYPES: Readonly<Record<RequiredCapability, "boolean" | "number" | "object">> = {
   durability: "object",

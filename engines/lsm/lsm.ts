@@ -216,12 +216,7 @@ class Lsm implements Engine {
     countChunkGarbage(batch.count);
     if (batch.count === 0) return this.#tree.writer.commit();
     if (this.#tryAdmit(batch.recordBytes())) return this.#write(batch);
-    return this.#wait((copy) => {
-      batch.forEach((key, value) => {
-        if (value === undefined) copy.delete(key);
-        else copy.put(key, value);
-      });
-    });
+    return this.#wait((copy) => copy.addAll(batch));
   }
 
   scan(options: ScanOptions = {}): Cursor {

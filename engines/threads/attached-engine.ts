@@ -323,12 +323,7 @@ export class OwnerLink implements Writer {
   }
 
   async batch(batch: Batch): Promise<void> {
-    const copy = new WriteBatch();
-    batch.forEach((key, value) => {
-      if (value === undefined) copy.delete(key);
-      else copy.put(key, value);
-    });
-    await this.send({ kind: "batch", writes: copy.pack() });
+    await this.send({ kind: "batch", writes: WriteBatch.of(batch).pack() });
   }
 
   send(request: OwnerRequest): Promise<OwnerResponse> {

@@ -112,9 +112,7 @@ let isListening = false;
 export class OwnedEngine {
   readonly handle: EngineHandle;
   readonly #engine: Engine;
-  readonly #describe: OwnedEngineOptions["describe"];
-  readonly #onThreads: OwnedEngineOptions["onThreads"];
-  readonly #onHot: OwnedEngineOptions["onHot"];
+  readonly #callbacks: OwnedEngineOptions;
   readonly #writeEach: (writes: WriteBatch) => MaybePromise<void>;
   readonly #control = new Int32Array(new SharedArrayBuffer(8));
   #sessions: readonly Session[] = [];
@@ -136,9 +134,7 @@ export class OwnedEngine {
       throw new EngineError("ENGINE_UNSUPPORTED", message);
     }
     this.#engine = engine;
-    this.#describe = callbacks.describe;
-    this.#onThreads = callbacks.onThreads;
-    this.#onHot = callbacks.onHot;
+    this.#callbacks = callbacks;
     this.#writeEach = callbacks.writeEach ?? ((writes) => writeEach(engine, writes));
     this.handle = {
       process: process.pid,
@@ -203,7 +199,7 @@ export class OwnedEngine {
   serve({ port, mailbox }: AttachRequest): void {
     const session: Session = new Session(port, new Mailbox(mailbox), {
       engine: this.#engine,
-      onHot: this.#onHot,
+      onHot: this.#callbacks.onHot,
       write: (writes, isAtomic) => {
         this.#currentWriters.add(session);
         return isAtomic ? this.#engine.batch(writes) : this.#writeEach(writes);
@@ -214,7 +210,7 @@ export class OwnedEngine {
       this.#setSessions(this.#sessions.filter((candidate) => candidate !== session));
       session.close();
     });
-    this.#describe?.((update) => port.postMessage({ update } satisfies OwnerMessage));
+    this.#callbacks.describe?.((update) => port.postMessage({ update } satisfies OwnerMessage));
     port.on("message", (request: OwnerRequest) => session.receive(request));
     // A channel alone does not keep the process alive.
     port.unref();
@@ -222,7 +218,7 @@ export class OwnedEngine {
 
   #setSessions(sessions: readonly Session[]): void {
     this.#sessions = sessions;
-    this.#onThreads?.(1 + sessions.length);
+    this.#callbacks.onThreads?.(1 + sessions.length);
   }
 }
 

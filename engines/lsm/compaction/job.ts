@@ -146,8 +146,5 @@ export function toPlainError(error: unknown): PlainError {
 }
 
 export function fromPlainError({ code, message, file, offset }: PlainError): EngineError {
-  return new EngineError(code, message, {
-    ...(file === undefined ? {} : { file }),
-    ...(offset === undefined ? {} : { offset }),
-  });
+  return new EngineError(code, message, { file, offset });
 }
