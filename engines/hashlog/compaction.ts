@@ -18,8 +18,9 @@
 //  I1. During an increment no write can be rolled back, so skipped records stay dead.
 
 import assert from "node:assert";
-import { EngineError, ioError } from "../errors.ts";
+import { ioError } from "../errors.ts";
 import { FlatChunk } from "../scan.ts";
+import { yieldThroughFile } from "../storage/filesystem.ts";
 import type { OrderedIndex } from "../storage/index/ordered-index.ts";
 import { RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
@@ -38,8 +39,6 @@ export interface HashLogCompactionDeps {
   /** Reads runs of adjacent records with one system call each. */
   readonly reader: RunReader;
   readonly segmentSizeBytes: number;
-  /** The id of the EngineEvent that reports this compaction. */
-  readonly eventId: number;
   /** Called after each increment, with the bytes of writes that it admits. */
   readonly onProgress: (bytes: number) => void;
   /** Throws when the engine is closed. */
@@ -52,8 +51,9 @@ export interface HashLogCompactionDeps {
  * location.
  */
 export async function compactInOrder(deps: HashLogCompactionDeps): Promise<void> {
-  const { store, order, reader, eventId } = deps;
+  const { store, order, reader } = deps;
   if (isInOrder(store, order)) return;
+  const eventId = store.nextEventId();
   const { onEvent } = store.options;
   onEvent({ kind: "merge", phase: "begin", id: eventId, detail: "all segments, in key order" });
   let bytes = 0;
@@ -73,7 +73,6 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
   const copier = new KeyOrderCopier(deps, victims);
   let output: MergeOutput | undefined;
   let bytes = 0;
-  const yieldToEventLoop = createYielder(store);
   try {
     while (copier.pick()) {
       output = copier.copy(output);
@@ -82,7 +81,7 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
         bytes += output.bytesWritten;
         output = undefined;
       }
-      await yieldToEventLoop();
+      await yieldThroughFile(store.active().file);
       deps.onProgress(copier.pickedBytes);
       deps.assertOpen();
     }
@@ -95,7 +94,7 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
     dropVictims(store, victims);
   } catch (error) {
     const failure = ioError(error, "cannot compact");
-    const isManifestUnknown = failure instanceof EngineError && failure.code === "ENGINE_READ_ONLY";
+    const isManifestUnknown = failure.code === "ENGINE_READ_ONLY";
     if (output !== undefined && !output.isListed && !isManifestUnknown) output.discard();
     throw failure;
   }
@@ -224,11 +223,10 @@ async function finishOutput(
   store.changeManifest(() => store.table.replace([], [output.segment]));
   output.markListed();
   store.count(0, output.bytesWritten);
-  const yieldToEventLoop = createYielder(store);
   while (output.movesLeft > 0) {
     resolvePendingWrites(store);
     output.applyMoves(store.versions, STEP_MOVES);
-    await yieldToEventLoop();
+    await yieldThroughFile(store.active().file);
   }
 }
 
@@ -240,10 +238,4 @@ function dropVictims(store: MergeContext, victims: readonly Segment[]): void {
   if (victims.length === 0) return;
   store.changeManifest(() => store.table.replace(victims, []));
   store.onDropped(victims);
-}
-
-/** Returns a function that yields to the event loop, by means of an asynchronous one-byte read. */
-function createYielder(store: MergeContext): () => Promise<unknown> {
-  const byte = new Uint8Array(1);
-  return () => store.active().file.read(byte, 0, 1, 0);
 }

@@ -38,11 +38,12 @@ import {
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
+import { collectTrafficStats } from "../storage/traffic-stats.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { HashLogCache } from "./cache.ts";
 import { compactInOrder } from "./compaction.ts";
 import { HintFileManager } from "./hint-file-manager.ts";
-import { createHotTailOptions, replaceInTail } from "./hot-tail.ts";
+import { createHotTailOptions } from "./hot-tail.ts";
 import { writeLiveFile } from "./live-file.ts";
 import type { MergeContext } from "./merge-output.ts";
 import { computeSegmentLimitBytes } from "./merge-policy.ts";
@@ -126,6 +127,7 @@ class HashLog extends LoggedEngine {
       table,
       active: () => this.#active,
       sequence: () => this.sequence,
+      nextEventId: this.nextEventId,
       changeManifest: (change) => this.changeManifest(change),
       count: (read, written) => {
         this.#merged.bytesRead += read;
@@ -205,19 +207,16 @@ class HashLog extends LoggedEngine {
     const page = entries.keyPage(id);
     const start = entries.keyStart(id);
     const keyLength = entries.keyLength(id);
-    this.#hints.add(kind, page, start, keyLength, valueLength, offset, this.sequence);
+    this.#hints.current?.add(kind, page, start, keyLength, valueLength, offset, this.sequence);
     return recordBytes(keyLength, valueLength);
   }
 
+  /** The value must keep its length, and no snapshot may need the old one. */
   protected override replaceValue(id: number, value: Uint8Array): boolean {
-    return replaceInTail(
-      this.writer,
-      this.versions,
-      id,
-      value,
-      this.sequence + 1,
-      this.#active.slot,
-    );
+    const { entries } = this.versions.index;
+    if (entries.a(id) !== this.#active.slot || entries.c(id) !== value.length) return false;
+    if (this.versions.hasSnapshots) return false;
+    return this.writer.update(entries.b(id), this.sequence + 1, value);
   }
 
   protected releaseValue(id: number, a: number, b: number, c: number): void {
@@ -251,10 +250,6 @@ class HashLog extends LoggedEngine {
     this.#segments.remove(this.#segments.at(slot));
   }
 
-  protected nextEventId(): number {
-    return this.#merger.nextEventId();
-  }
-
   /** Reclaims all dead space, and sorts records by key. */
   compact(): Promise<void> {
     this.assertOpen();
@@ -279,7 +274,6 @@ class HashLog extends LoggedEngine {
       order: this.getOrderedIndex(),
       reader: new RunReader(this.#segments, this.writer, this.versions, this.#cache),
       segmentSizeBytes: this.#limitBytes,
-      eventId: this.#merger.nextEventId(),
       onProgress: (bytes) => this.pacer.credit(bytes),
       assertOpen: () => this.assertOpen(),
     });
@@ -323,28 +317,23 @@ class HashLog extends LoggedEngine {
     const hints = this.#hints;
     const { liveBytes, listed } = this.#segments;
     const diskBytes = this.#computeStoreBytes() + merger.extraBytes + this.retired.sizeBytes;
-    const bytesWritten = {
-      log: writer.bytesWritten,
-      hint: hints.bytesWritten + hints.unpublishedBytes,
-      merge: this.#merged.bytesWritten,
-    };
-    const writtenSum = bytesWritten.log + bytesWritten.hint + bytesWritten.merge;
-    const bytesRead = {
-      get: reader.bytesRead,
-      scan: this.batchReader.bytesRead,
-      merge: this.#merged.bytesRead,
-    };
+    const merged = this.#merged;
     const mergeFailure = merger.failure?.message;
     return {
       keys: this.keyCount,
-      userBytesWritten,
-      userBytesRead,
-      bytesWritten,
-      bytesRead,
-      ...(userBytesWritten > 0 ? { writeAmplification: writtenSum / userBytesWritten } : {}),
-      ...(userBytesRead > 0
-        ? { readAmplification: (bytesRead.get + bytesRead.scan) / userBytesRead }
-        : {}),
+      ...collectTrafficStats(writer, {
+        userBytesWritten,
+        userBytesRead,
+        bytesWritten: {
+          hint: hints.bytesWritten + hints.unpublishedBytes,
+          merge: merged.bytesWritten,
+        },
+        bytesRead: {
+          get: reader.bytesRead,
+          scan: this.batchReader.bytesRead,
+          merge: merged.bytesRead,
+        },
+      }),
       ...(liveBytes > 0 ? { spaceAmplification: diskBytes / liveBytes } : {}),
       cacheHits: reader.cachedReads,
       cacheMisses: reader.fileReads,
@@ -361,9 +350,6 @@ class HashLog extends LoggedEngine {
         values: this.#cache.valueBytes,
         hints: hints.memoryBytes,
       },
-      syncs: writer.syncCount,
-      writes: writer.writeCount,
-      mappedWrites: writer.mappedWriteCount,
       recovery: {
         ...this.#recovery,
         ...(mergeFailure === undefined ? {} : { mergeFailure }),

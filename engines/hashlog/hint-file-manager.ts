@@ -34,7 +34,7 @@ export class HintFileManager {
   readonly #options: EngineOptions;
   readonly #onSyncFailure: (error: EngineError) => void;
   /** The hint of the active segment; undefined when some records are missing from it. */
-  #current: HintWriter | undefined;
+  current: HintWriter | undefined;
   #waiting: WaitingHint[] = [];
   /** A running background sync; never rejects. */
   syncing: Promise<void> | undefined;
@@ -48,36 +48,23 @@ export class HintFileManager {
   /** The total size of the hints that are not published yet. */
   get unpublishedBytes(): number {
     const waiting = this.#waiting.reduce((sum, { writer }) => sum + writer.bytesWritten, 0);
-    return waiting + (this.#current?.bytesWritten ?? 0);
+    return waiting + (this.current?.bytesWritten ?? 0);
   }
 
   get memoryBytes(): number {
-    return this.#current?.memoryBytes ?? 0;
+    return this.current?.memoryBytes ?? 0;
   }
 
   /** Begins the hint of a new active segment. */
   begin(segment: Segment): void {
     const { fileSystem, dir } = this.#options;
-    this.#current = new HintWriter(fileSystem, dir, segment.id);
-  }
-
-  /** Adds an entry for a record that was appended to the active segment. */
-  add(
-    kind: number,
-    page: Uint8Array,
-    start: number,
-    keyLength: number,
-    valueLength: number,
-    offset: number,
-    sequence: number,
-  ): void {
-    this.#current?.add(kind, page, start, keyLength, valueLength, offset, sequence);
+    this.current = new HintWriter(fileSystem, dir, segment.id);
   }
 
   /** Finishes the hint of the active segment, whose size is now final. */
   seal(segment: Segment, sequence: number): void {
-    const writer = this.#current;
-    this.#current = undefined;
+    const writer = this.current;
+    this.current = undefined;
     if (writer === undefined) return;
     let isComplete = false;
     ignoreIoErrors(() => {
@@ -173,13 +160,13 @@ export class HintFileManager {
 
   /** Removes unpublished hints. */
   close(): void {
-    this.#current?.discard();
+    this.current?.discard();
     for (const { writer } of this.#waiting) writer.discard();
     this.#waiting = [];
   }
 }
 
-function publishHint(segment: Segment, writer: HintWriter): void {
+export function publishHint(segment: Segment, writer: HintWriter): void {
   assert(segment.synced, "I1: cannot publish the hint file of an unsynced segment");
   try {
     writer.publish();

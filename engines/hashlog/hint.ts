@@ -20,8 +20,9 @@
 
 import assert from "node:assert";
 import path from "node:path";
+import { KEY_BYTES_MAX } from "../engine.ts";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/codecs/varint.ts";
-import type { File, FileSystem } from "../storage/filesystem.ts";
+import { type File, type FileSystem, withFile } from "../storage/filesystem.ts";
 import { LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import {
   checksumBytes,
@@ -34,14 +35,14 @@ import {
 } from "../storage/record.ts";
 import { formatHintName } from "./segments.ts";
 
-export const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian
+const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian
 
-export const HINT_FORMAT = 2;
-export const HINT_HEAD_BYTES = 12;
-export const HINT_BLOCK_HEAD_BYTES = 8;
-export const HINT_FOOT_BYTES = 36;
+const HINT_FORMAT = 2;
+const HINT_HEAD_BYTES = 12;
+const HINT_BLOCK_HEAD_BYTES = 8;
+const HINT_FOOT_BYTES = 36;
 /** The number of 32-bit words in the footer that its checksum covers. */
-export const HINT_FOOT_WORDS = HINT_FOOT_BYTES / 4 - 1;
+const HINT_FOOT_WORDS = HINT_FOOT_BYTES / 4 - 1;
 
 /** Called for each put and delete in order; the key is `bytes[start..start + keyLength)`. */
 type HintVisitor = (
@@ -54,16 +55,18 @@ type HintVisitor = (
   sequence: number,
 ) => void;
 
-interface Hint {
+interface HintFoot {
   /** The length of the covered part of the segment. */
   readonly coveredBytes: number;
-  readonly minSequence: number;
   /** The highest sequence number in use when the hint was written. */
   readonly maxSequence: number;
   /**
    * Fingerprint of the segment's last bytes before `coveredBytes` (`computeSegmentFingerprint`).
    */
   readonly fingerprint: number;
+}
+
+interface Hint extends HintFoot {
   /** The size of the hint file. */
   readonly sizeBytes: number;
   forEach(visit: HintVisitor): void;
@@ -74,42 +77,66 @@ export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint 
   const file = path.join(dir, formatHintName(id));
   if (!fileSystem.existsSync(file)) return undefined;
   const bytes = fileSystem.readFileSync(file);
-  const footAt = bytes.length - HINT_FOOT_BYTES;
+  const foot = verifyHint(id, bytes.length, (at, length) => bytes.subarray(at, at + length));
+  return (
+    foot && { ...foot, sizeBytes: bytes.length, forEach: (visit) => visitEntries(bytes, visit) }
+  );
+}
+
+/**
+ * Returns the number of segment bytes that the hint covers, or undefined if the hint is missing or
+ * damaged. It reads one block at a time, because a hint may be half as large as its segment.
+ */
+export function readHintCoveredBytes(
+  fileSystem: FileSystem,
+  dir: string,
+  id: number,
+): number | undefined {
+  const filePath = path.join(dir, formatHintName(id));
+  if (!fileSystem.existsSync(filePath)) return undefined;
+  const buffer = new Uint8Array(PAYLOAD_BYTES_MAX);
+  return withFile(fileSystem, filePath, "read", (file) => {
+    const read: RangeReader = (at, length) =>
+      buffer.subarray(0, file.readSync(buffer, 0, length, at));
+    return verifyHint(id, file.sizeSync(), read)?.coveredBytes;
+  });
+}
+
+/** Returns a range of a hint file. It is valid until the next call. */
+type RangeReader = (at: number, length: number) => Uint8Array;
+
+/** Checks every byte of a hint. Returns undefined if it is damaged. */
+function verifyHint(id: number, sizeBytes: number, read: RangeReader): HintFoot | undefined {
+  const readWords = (at: number, length: number): Uint32Array => {
+    const { words, bytes } = createRecordBuffer(length);
+    bytes.set(read(at, length));
+    return words;
+  };
+  const footAt = sizeBytes - HINT_FOOT_BYTES;
   if (footAt < HINT_HEAD_BYTES) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.getUint32(0, true) !== HINT_MAGIC || view.getUint32(4, true) !== HINT_FORMAT) {
-    return undefined;
+  const [magic, format, fileId] = readWords(0, HINT_HEAD_BYTES);
+  if (magic !== HINT_MAGIC || format !== HINT_FORMAT || fileId !== id) return undefined;
+  for (let at = HINT_HEAD_BYTES; at < footAt;) {
+    const [payloadBytes = 0, checksum] = readWords(at, HINT_BLOCK_HEAD_BYTES);
+    const end = at + HINT_BLOCK_HEAD_BYTES + payloadBytes;
+    if (payloadBytes === 0 || payloadBytes > PAYLOAD_BYTES_MAX || end > footAt) return undefined;
+    const payload = read(at + HINT_BLOCK_HEAD_BYTES, payloadBytes);
+    if (checksum !== checksumBytes(payload, computeLocationSeed(id, at))) return undefined;
+    at = end;
   }
-  if (view.getUint32(8, true) !== id || !areBlocksValid(bytes, view, footAt, id)) return undefined;
-  const { words, bytes: foot } = createRecordBuffer(HINT_FOOT_BYTES);
-  foot.set(bytes.subarray(footAt));
-  const checksum = checksumWords(words, 0, HINT_FOOT_WORDS, computeLocationSeed(id, footAt));
-  if (words[0] !== 0 || words[HINT_FOOT_WORDS] !== checksum) return undefined;
+  const foot = readWords(footAt, HINT_FOOT_BYTES);
+  const checksum = checksumWords(foot, 0, HINT_FOOT_WORDS, computeLocationSeed(id, footAt));
+  if (foot[0] !== 0 || foot[HINT_FOOT_WORDS] !== checksum) return undefined;
   return {
-    coveredBytes: words[1]!,
-    minSequence: words[4]! + words[5]! * 0x1_0000_0000,
-    maxSequence: words[6]! + words[7]! * 0x1_0000_0000,
-    fingerprint: words[3]!,
-    sizeBytes: bytes.length,
-    forEach: (visit) => visitEntries(bytes, view, footAt, visit),
+    coveredBytes: foot[1]!,
+    maxSequence: foot[6]! + foot[7]! * 0x1_0000_0000,
+    fingerprint: foot[3]!,
   };
 }
 
-function areBlocksValid(bytes: Uint8Array, view: DataView, footAt: number, id: number): boolean {
-  let at = HINT_HEAD_BYTES;
-  while (at < footAt) {
-    const payloadBytes = view.getUint32(at, true);
-    const end = at + HINT_BLOCK_HEAD_BYTES + payloadBytes;
-    if (payloadBytes === 0 || end > footAt) return false;
-    const payload = bytes.subarray(at + HINT_BLOCK_HEAD_BYTES, end);
-    const checksum = checksumBytes(payload, computeLocationSeed(id, at));
-    if (view.getUint32(at + 4, true) !== checksum) return false;
-    at = end;
-  }
-  return at === footAt;
-}
-
-function visitEntries(bytes: Uint8Array, view: DataView, footAt: number, visit: HintVisitor): void {
+function visitEntries(bytes: Uint8Array, visit: HintVisitor): void {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const footAt = bytes.length - HINT_FOOT_BYTES;
   const reader = new VarintReader(bytes, HINT_HEAD_BYTES);
   let offset = LOG_HEADER_BYTES;
   let sequence = 0;
@@ -135,6 +162,8 @@ function visitEntries(bytes: Uint8Array, view: DataView, footAt: number, visit: 
 
 const BLOCK_BYTES = 32 * 1024;
 const ENTRY_HEAD_BYTES_MAX = 1 + 3 * VARINT_BYTES_MAX;
+/** A block grows beyond `BLOCK_BYTES` only as far as its longest entry needs. */
+const PAYLOAD_BYTES_MAX = ENTRY_HEAD_BYTES_MAX + KEY_BYTES_MAX;
 
 // Writes the hint of a growing segment: one entry per record, in blocks.
 //

@@ -7,9 +7,7 @@
 
 import assert from "node:assert";
 import type { EngineOptions } from "../engine.ts";
-import type { VersionedIndex } from "../storage/index/versioned-index.ts";
 import type { LogTailOptions } from "../storage/log/log-options.ts";
-import type { LogWriter } from "../storage/log/log-writer.ts";
 import { type TailPart, TailParts, type TailUpdate } from "../storage/log/tail-parts.ts";
 import {
   createRecordBuffer,
@@ -31,26 +29,6 @@ export function createHotTailOptions(
     updatesInPlace: durability === "memory" || isGrouped,
     onBufferFull: (fileId, start, used, buffer) => getCache().keep(fileId, start, used, buffer),
   };
-}
-
-/**
- * Updates the newest record of key `id` in place with this value and sequence number. Returns false
- * unless the record is still unwritten, its value has the same length, and no snapshot may need it.
- * `activeSlot` is the slot of the active segment. In an index entry, `a` is the slot of the
- * record's segment, `b` its offset, and `c` the length of its value.
- */
-export function replaceInTail(
-  writer: LogWriter,
-  versions: VersionedIndex,
-  id: number,
-  value: Uint8Array,
-  sequence: number,
-  activeSlot: number,
-): boolean {
-  const { entries } = versions.index;
-  if (entries.a(id) !== activeSlot || entries.c(id) !== value.length) return false;
-  if (versions.hasSnapshots) return false;
-  return writer.update(entries.b(id), sequence, value);
 }
 
 // Caches full log buffers, evicting the oldest first, so that reads of recent writes need no file

@@ -14,11 +14,11 @@
 
 import path from "node:path";
 import { corruption } from "../errors.ts";
-import type { FileSystem } from "../storage/filesystem.ts";
+import { type File, type FileSystem, withFile } from "../storage/filesystem.ts";
 import { replaceFile } from "../storage/folder.ts";
 import type { KeyIndex } from "../storage/index/key-index.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
-import { checksumWords, createRecordBuffer } from "../storage/record.ts";
+import { checksumFile, checksumWords, createRecordBuffer } from "../storage/record.ts";
 import { computeSegmentFingerprint } from "./hint.ts";
 import { formatSegmentName, type Segment } from "./segments.ts";
 
@@ -27,10 +27,10 @@ import { formatSegmentName, type Segment } from "./segments.ts";
  * slower.
  */
 export const LIVE_NAME = "live.hint";
-export const LIVE_MAGIC = 0x564c4252; // "RBLV" in little-endian
-export const LIVE_FORMAT = 1;
-export const LIVE_HEAD_WORDS = 7;
-export const LIVE_SEGMENT_HEAD_WORDS = 3;
+const LIVE_MAGIC = 0x564c4252; // "RBLV" in little-endian
+const LIVE_FORMAT = 1;
+const LIVE_HEAD_WORDS = 7;
+const LIVE_SEGMENT_HEAD_WORDS = 3;
 /** The number of segment bytes that one 32-bit word of the bitmap covers. */
 const WORD_SPAN_BYTES = 512;
 
@@ -44,7 +44,7 @@ export interface LiveRecords {
 }
 
 /**
- * Writes live.hint and returns its size. The segment sizes must be final, and the index must not
+ * Writes live.hint. The segment sizes must be final, and the index must not
  * point to any other segment. In an index entry, `a` is the slot of the record's segment (0 for a
  * deleted key), and `b` its offset.
  */
@@ -54,7 +54,7 @@ export function writeLiveFile(
   index: KeyIndex,
   segments: readonly Segment[],
   totals: { readonly sequence: number; readonly keys: number },
-): number {
+): void {
   let wordCount = LIVE_HEAD_WORDS + 1;
   const bitmapOffsets: number[] = [];
   for (const { slot, sizeBytes } of segments) {
@@ -85,7 +85,6 @@ export function writeLiveFile(
   }
   words[wordCount - 1] = checksumWords(words, 0, wordCount - 1, LIVE_MAGIC);
   replaceFile(fileSystem, dir, LIVE_NAME, bytes);
-  return bytes.length;
 }
 
 /**
@@ -97,49 +96,83 @@ export function readLiveFile(
   dir: string,
   listed: readonly ManifestEntry[],
 ): LiveRecords | undefined {
-  const file = path.join(dir, LIVE_NAME);
+  const filePath = path.join(dir, LIVE_NAME);
   const isClosed = listed.every((entry) => entry.sizeBytes !== undefined);
-  if (!isClosed || !fileSystem.existsSync(file)) return undefined;
-  const content = fileSystem.readFileSync(file);
-  if (content.length < (LIVE_HEAD_WORDS + 1) * 4 || content.length % 4 !== 0) return undefined;
-  const { words, bytes } = createRecordBuffer(content.length);
-  bytes.set(content);
-  const last = words.length - 1;
-  if (words[0] !== LIVE_MAGIC || words[1] !== LIVE_FORMAT) return undefined;
-  if (words[last] !== checksumWords(words, 0, last, LIVE_MAGIC)) return undefined;
-  const bitmapOffsets = new Map<number, number>();
-  const names = new Set<string>();
+  if (!isClosed || !fileSystem.existsSync(filePath)) return undefined;
+  return withFile(fileSystem, filePath, "read", (file) => {
+    if (!isLiveFileIntact(file)) return undefined;
+    const layout = readLiveLayout(file, listed);
+    if ("problem" in layout) throw corruption(filePath, layout.offset, layout.problem);
+    const { sequence, keys, segments } = layout;
+    const words = readWords(file, 0, file.sizeSync() / 4);
+    return {
+      sequence,
+      keys,
+      getFingerprint: (fileId) => segments.get(fileId)!.fingerprint,
+      isLive(fileId, offset) {
+        const word = segments.get(fileId)!.bitmapAt + Math.floor(offset / WORD_SPAN_BYTES);
+        return ((words[word]! >>> ((offset >>> 4) & 31)) & 1) === 1;
+      },
+    };
+  });
+}
+
+export function isLiveFileIntact(file: File): boolean {
+  const last = file.sizeSync() / 4 - 1;
+  if (!Number.isInteger(last) || last < LIVE_HEAD_WORDS) return false;
+  const [magic, format] = readWords(file, 0, LIVE_HEAD_WORDS);
+  if (magic !== LIVE_MAGIC || format !== LIVE_FORMAT) return false;
+  return checksumFile(file, 0, last * 4, LIVE_MAGIC) === readWords(file, last, 1)[0];
+}
+
+interface LiveSegment {
+  readonly sizeBytes: number;
+  readonly fingerprint: number;
+  /** The position of its bitmap in the file, in 32-bit words. */
+  readonly bitmapAt: number;
+}
+
+interface LiveLayout extends Pick<LiveRecords, "sequence" | "keys"> {
+  readonly segments: ReadonlyMap<number, LiveSegment>;
+}
+
+/** Reads an intact file without its bitmaps. Returns a problem if it is for other segments. */
+export function readLiveLayout(
+  file: File,
+  listed: readonly ManifestEntry[],
+): LiveLayout | { offset: number; problem: string } {
+  const head = readWords(file, 0, LIVE_HEAD_WORDS);
+  const segments = new Map<number, LiveSegment>();
   let at = LIVE_HEAD_WORDS;
-  for (let i = 0; i < words[6]!; i++) {
-    const id = words[at]!;
-    const sizeBytes = words[at + 1]!;
+  for (let i = 0; i < head[6]!; i++) {
+    const [id = 0, sizeBytes = 0, fingerprint = 0] = readWords(file, at, LIVE_SEGMENT_HEAD_WORDS);
     const name = formatSegmentName(id);
-    names.add(name);
     if (!listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes)) {
-      throw corruption(
-        file,
-        at * 4,
-        `the file was written for a different version of ${name}; remove it`,
-      );
+      return { offset: at * 4, problem: describeOtherVersion(name) };
     }
-    bitmapOffsets.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
+    segments.set(id, { sizeBytes, fingerprint, bitmapAt: at + LIVE_SEGMENT_HEAD_WORDS });
     at += LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes);
   }
-  if (at !== last || names.size !== listed.length) {
-    throw corruption(file, 24, "the file does not match the segments in the manifest; remove it");
+  if (at !== file.sizeSync() / 4 - 1 || segments.size !== listed.length) {
+    const problem = "the file does not match the segments in the manifest; remove it";
+    return { offset: 24, problem };
   }
-  return {
-    sequence: words[2]! + words[3]! * 0x1_0000_0000,
-    keys: words[4]! + words[5]! * 0x1_0000_0000,
-    getFingerprint: (fileId) => words[bitmapOffsets.get(fileId)! - 1]!,
-    isLive(fileId, offset) {
-      const word = bitmapOffsets.get(fileId)! + Math.floor(offset / WORD_SPAN_BYTES);
-      return ((words[word]! >>> ((offset >>> 4) & 31)) & 1) === 1;
-    },
-  };
+  const sequence = head[2]! + head[3]! * 0x1_0000_0000;
+  return { sequence, keys: head[4]! + head[5]! * 0x1_0000_0000, segments };
+}
+
+export function describeOtherVersion(segmentName: string): string {
+  return `the file was written for a different version of ${segmentName}; remove it`;
+}
+
+/** `at` and `count` are in 32-bit words. Words past the end of the file read as zero. */
+function readWords(file: File, at: number, count: number): Uint32Array {
+  const { words, bytes } = createRecordBuffer(count * 4);
+  file.readSync(bytes, 0, bytes.length, at * 4);
+  return words;
 }
 
 /** Returns the number of 32-bit words in the bitmap for a segment of this length. */
-export function countLiveBitmapWords(sizeBytes: number): number {
+function countLiveBitmapWords(sizeBytes: number): number {
   return Math.ceil(sizeBytes / WORD_SPAN_BYTES);
 }

@@ -25,6 +25,7 @@ import {
   valueLengthAt,
 } from "../storage/record.ts";
 import { HintWriter } from "./hint.ts";
+import { publishHint } from "./hint-file-manager.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 
 /** The parts of the store that merges use. */
@@ -37,6 +38,7 @@ export interface MergeContext {
   readonly active: () => Segment;
   /** Returns the sequence number of the last write. */
   readonly sequence: () => number;
+  readonly nextEventId: () => number;
   /** Runs a change of the manifest. If its outcome is unknown, the store accepts no more writes. */
   readonly changeManifest: (change: () => void) => void;
   /** Called with the first `used` bytes of a buffer that was written at `start` of a file. */
@@ -143,13 +145,7 @@ export class MergeOutput {
   markListed(): void {
     this.isListed = true;
     this.segment.synced = true;
-    if (this.#hint.isBroken) return;
-    try {
-      this.#hint.publish();
-      this.segment.hintBytes = this.#hint.bytesWritten;
-    } catch {
-      this.#hint.discard();
-    }
+    if (!this.#hint.isBroken) publishHint(this.segment, this.#hint);
   }
 
   /**
@@ -187,7 +183,7 @@ export class MergeOutput {
   discard(): void {
     assert(!this.isListed, "cannot discard an output that the manifest lists");
     this.#hint.discard();
-    this.#store.table.discard(this.segment);
+    this.#store.table.remove(this.segment);
   }
 
   #flush(): void {
@@ -210,7 +206,8 @@ export class MergeOutput {
 
 export class MergeSync {
   readonly #store: MergeContext;
-  readonly #outputs: readonly MergeOutput[];
+  /** The outputs, followed by `#unsyncedSegments`. */
+  readonly #segments: readonly Segment[];
   readonly #unsyncedSegments: readonly Segment[];
   readonly #active: Segment;
   /** Resolves when no background sync is running; undefined when none was started. */
@@ -222,16 +219,16 @@ export class MergeSync {
   constructor(store: MergeContext, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
     store.writer.writeAll();
     this.#store = store;
-    this.#outputs = outputs;
     this.#active = store.active();
     this.#unsyncedSegments = store.table.listed.filter(
       (segment) => !segment.synced && !victims.includes(segment),
     );
+    this.#segments = [...outputs.map((output) => output.segment), ...this.#unsyncedSegments];
   }
 
   /** Starts the syncs in the background. */
   start(): void {
-    const files = [...this.#outputs.map((output) => output.segment), ...this.#unsyncedSegments];
+    const files = this.#segments;
     this.running = Promise.allSettled(files.map(({ file }) => file.sync())).then((results) => {
       for (const [i, result] of results.entries()) {
         if (result.status === "rejected") this.#fail(result.reason, files[i]!);
@@ -242,10 +239,7 @@ export class MergeSync {
 
   /** Syncs all files now and blocks until done, even if background syncs are running. */
   runNow(): void {
-    for (const segment of [
-      ...this.#outputs.map((output) => output.segment),
-      ...this.#unsyncedSegments,
-    ]) {
+    for (const segment of this.#segments) {
       try {
         segment.file.syncSync();
       } catch (cause) {

@@ -74,7 +74,6 @@ export class Merger {
   #job: MergeJob | undefined;
   #jobEventId = 0;
   #stallEventId = 0;
-  #lastEventId = 0;
   /** The number of bytes to be written before the next merge may begin. */
   #cooldownBytes = 0;
   /** The last failure, for `stats`. */
@@ -86,11 +85,6 @@ export class Merger {
     this.#store = store;
     this.#settings = settings;
     this.#storeBytes = storeBytes;
-  }
-
-  /** Returns the id for the next event. */
-  nextEventId(): number {
-    return ++this.#lastEventId;
   }
 
   /** The size on disk of merge outputs and victims that are not part of the store. */
@@ -171,7 +165,7 @@ export class Merger {
       return;
     }
     this.#job = new MergeJob(this.#store, victims, limitBytes);
-    this.#jobEventId = this.nextEventId();
+    this.#jobEventId = this.#store.nextEventId();
     const bytes = victims.reduce((sum, victim) => sum + victim.sizeBytes, 0);
     const detail = `${victims.length} of ${table.listed.length} segments, ${bytes} bytes`;
     this.#emit({ kind: "merge", phase: "begin", id: this.#jobEventId, detail });
@@ -209,7 +203,7 @@ export class Merger {
     if (isStalled === this.#stallEventId > 0) return;
     if (isStalled) {
       this.stalls++;
-      this.#stallEventId = this.nextEventId();
+      this.#stallEventId = this.#store.nextEventId();
       this.#emit({ kind: "stall", phase: "begin", id: this.#stallEventId });
     } else {
       this.#emit({ kind: "stall", phase: "end", id: this.#stallEventId });
@@ -246,7 +240,7 @@ export class MergeJob {
   #offset = LOG_HEADER_BYTES;
   #window: LogWindow | undefined;
   #oldestDead = 0;
-  #bytesRead = 0;
+  bytesRead = 0;
   #sync: MergeSync | undefined;
   #movingOutputIndex = 0;
   #pendingRelease: Promise<void> | undefined;
@@ -283,7 +277,7 @@ export class MergeJob {
   get workBytes(): number {
     const moves = this.#outputs.reduce((sum, output) => sum + output.movesLeft, 0);
     const sync = this.isListed ? 0 : SYNC_COST_BYTES;
-    return this.#inputBytes - this.#bytesRead + moves * MOVE_COST_BYTES + 2 * sync;
+    return this.#inputBytes - this.bytesRead + moves * MOVE_COST_BYTES + 2 * sync;
   }
 
   /** The approximate number of bytes by which the outputs may still grow. */
@@ -295,10 +289,6 @@ export class MergeJob {
     const current = this.victims[this.#victimIndex];
     if (current !== undefined) bytes -= (current.liveBytes * this.#offset) / current.sizeBytes;
     return bytes;
-  }
-
-  get bytesRead(): number {
-    return this.#bytesRead;
   }
 
   get bytesWritten(): number {
@@ -353,9 +343,9 @@ export class MergeJob {
   }
 
   #copy(budgetBytes: number): number {
-    const from = this.#bytesRead;
+    const from = this.bytesRead;
     const until = from + budgetBytes;
-    while (this.#bytesRead < until) {
+    while (this.bytesRead < until) {
       const victim = this.victims[this.#victimIndex];
       if (victim === undefined) {
         for (const output of this.#outputs) output.finish(this.#store.sequence());
@@ -367,7 +357,7 @@ export class MergeJob {
       const isWorthReading = victim.liveBytes > 0 || victim.tombstoneBytes > 0;
       if (isWorthReading || this.#window !== undefined) this.#copyFrom(victim, until);
       else {
-        this.#bytesRead += victim.sizeBytes - this.#offset;
+        this.bytesRead += victim.sizeBytes - this.#offset;
         this.#offset = victim.sizeBytes;
       }
       if (this.#offset < victim.sizeBytes) break;
@@ -376,7 +366,7 @@ export class MergeJob {
       this.#offset = LOG_HEADER_BYTES;
       this.#window = undefined;
     }
-    return this.#bytesRead - from;
+    return this.bytesRead - from;
   }
 
   #copyFrom(victim: Segment, until: number): void {
@@ -390,7 +380,7 @@ export class MergeJob {
     const window = this.#window;
     const { index } = versions;
     const { entries } = index;
-    while (this.#offset < victim.sizeBytes && this.#bytesRead < until) {
+    while (this.#offset < victim.sizeBytes && this.bytesRead < until) {
       const offset = this.#offset;
       const length = readRecordLength(window, victim.id, offset);
       if (length === 0) {
@@ -413,7 +403,7 @@ export class MergeJob {
         if (!isSuperseded) this.#getOrCreateOutput().append(buffer, at, length);
       }
       this.#offset += length;
-      this.#bytesRead += length;
+      this.bytesRead += length;
     }
   }
 

@@ -2,20 +2,13 @@
 // segment. Records from files are verified: checksum, position and key. A segment's slot is the
 // number by which index entries refer to it.
 
-import { corruption, ioError } from "../errors.ts";
 import type { EntryArena } from "../storage/index/entry-arena.ts";
 import type { VersionedIndex } from "../storage/index/versioned-index.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
-import {
-  keyLengthAt,
-  RECORD_HEADER_BYTES,
-  ReadPool,
-  type RecordBuffer,
-  recordBytes,
-  verifyRecord,
-} from "../storage/record.ts";
+import { readRecord } from "../storage/log/read-record.ts";
+import { RECORD_HEADER_BYTES, ReadPool, recordBytes } from "../storage/record.ts";
 import type { HashLogCache } from "./cache.ts";
-import type { Segment, SegmentTable } from "./segments.ts";
+import type { SegmentTable } from "./segments.ts";
 
 /**
  * Searching the cache before the index saves two misses of the CPU's cache if the value is there,
@@ -97,15 +90,8 @@ export class RecordReader {
     this.fileReads++;
     const at = this.#pool.take(length);
     const { buffer } = this.#pool;
-    let count: number;
-    try {
-      count = segment.file.readSync(buffer.bytes, at, length, offset);
-    } catch (cause) {
-      throw ioError(cause, `cannot read ${segment.file.path}`, segment.file.path);
-    }
+    readRecord(buffer, at, length, segment, offset, entries, id);
     this.bytesRead += length;
-    if (count < length) throw corruption(segment.file.path, offset, "the record is truncated");
-    checkRecord(buffer, at, length, segment, offset, entries, id);
     if (cache.admitsValue(id, valueLength) && entries.pointsTo(id, slot, offset)) {
       cache.addValue(entries, id, buffer, at + valueAt, valueLength);
     }
@@ -116,26 +102,5 @@ export class RecordReader {
     if (!entries.pointsTo(id, slot, offset)) return undefined;
     const address = this.#cache.findValue(entries, id, entries.hashKey(id));
     return address === 0 ? undefined : this.#readHit(address);
-  }
-}
-
-/**
- * Throws ENGINE_CORRUPTION unless the `length` bytes at `at` are the intact record of key `id` from
- * this offset of the segment.
- */
-export function checkRecord(
-  buffer: RecordBuffer,
-  at: number,
-  length: number,
-  { id: fileId, file }: Segment,
-  offset: number,
-  entries: EntryArena,
-  id: number,
-): void {
-  if (!verifyRecord(buffer, at, length, fileId, offset)) {
-    throw corruption(file.path, offset, "the record failed verification");
-  }
-  if (!entries.keyEquals(id, buffer.bytes, at + RECORD_HEADER_BYTES, keyLengthAt(buffer, at))) {
-    throw corruption(file.path, offset, "the record belongs to a different key");
   }
 }

@@ -34,7 +34,7 @@ import {
   valueLengthAt,
 } from "../storage/record.ts";
 import { computeSegmentFingerprint, readHint } from "./hint.ts";
-import { LIVE_NAME, type LiveRecords, readLiveFile } from "./live-file.ts";
+import { describeOtherVersion, LIVE_NAME, type LiveRecords, readLiveFile } from "./live-file.ts";
 import { createEmptySegment, parseSegmentId, type Segment } from "./segments.ts";
 
 export interface RecoveredSegments {
@@ -225,8 +225,7 @@ function recoverSegment(
   segment.sizeBytes = end;
   const { live } = recovery;
   if (live !== undefined && live.getFingerprint(id) !== computeSegmentFingerprint(file, end)) {
-    const problem = `the file was written for a different version of ${entry.name}; remove it`;
-    throw corruption(path.join(dir, LIVE_NAME), 0, problem);
+    throw corruption(path.join(dir, LIVE_NAME), 0, describeOtherVersion(entry.name));
   }
   if (hint !== undefined && hint.coveredBytes === end) {
     segment.hintBytes = hint.sizeBytes;

@@ -14,9 +14,9 @@ import {
 import { LEAF_MAX } from "../storage/index/ordered-index.ts";
 import type { VersionedIndex } from "../storage/index/versioned-index.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
+import { checkRecord } from "../storage/log/read-record.ts";
 import { copyBytes, RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import type { HashLogCache } from "./cache.ts";
-import { checkRecord } from "./record-reader.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 
 /** Two records with at most this many bytes in between are read together. */

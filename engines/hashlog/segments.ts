@@ -195,17 +195,6 @@ export class SegmentTable {
     return segment;
   }
 
-  /**
-   * Removes a file from `createFile` that the manifest does not list. If that fails, the next open
-   * removes it.
-   */
-  discard(segment: Segment): void {
-    segment.file.closeSync();
-    this.#release(segment);
-    this.onRemoved(segment.id);
-    ignoreIoErrors(() => this.#options.fileSystem.removeSync(segment.file.path));
-  }
-
   /** Writes the manifest, with the length of the last segment only if the store is `closed`. */
   writeManifest(closed = false): void {
     this.#list(this.#listed, closed);
@@ -227,19 +216,17 @@ export class SegmentTable {
     this.#listed = segments;
   }
 
-  /** Removes a retired segment that nothing reads, now or at the next open. */
+  /** Removes an unlisted segment that nothing reads, now or at the next open. */
   remove(segment: Segment): void {
     assert(!this.#listed.includes(segment), "I2: cannot remove a segment that the manifest lists");
     segment.file.closeSync();
     this.#release(segment);
     this.onRemoved(segment.id);
-    ignoreIoErrors(() => this.#removeFiles(segment));
-  }
-
-  #removeFiles({ id, file }: Segment): void {
     const { fileSystem, dir } = this.#options;
-    fileSystem.removeSync(file.path);
-    fileSystem.removeSync(path.join(dir, formatHintName(id)));
+    ignoreIoErrors(() => {
+      fileSystem.removeSync(segment.file.path);
+      fileSystem.removeSync(path.join(dir, formatHintName(segment.id)));
+    });
   }
 
   #release({ slot, liveBytes }: Segment): void {

@@ -1,6 +1,7 @@
 // Collects the statistics of a store from its parts.
 
 import type { EngineStats } from "../engine.ts";
+import { collectTrafficStats } from "../storage/traffic-stats.ts";
 import type { BackPressure } from "./compaction/back-pressure.ts";
 import type { Background } from "./compaction/background.ts";
 import { sumValueGarbageBytes } from "./compaction/compaction-plan.ts";
@@ -22,18 +23,16 @@ export function collectLsmStats(
 ): EngineStats {
   const { writer, cache, version } = tree;
   const { userBytesWritten, userBytesRead, scanBytesRead } = counters;
-  const bytesWritten = { log: writer.bytesWritten, ...compactor.bytesWritten };
-  const written = bytesWritten.log + bytesWritten.table + bytesWritten.compaction;
   const get = tree.counters.getBytesRead;
   const memtables = [tree.active, ...tree.sealed];
   const failure = compactor.failure?.message;
   return {
-    userBytesWritten,
-    userBytesRead,
-    bytesWritten,
-    bytesRead: { get, scan: scanBytesRead, compaction: compactor.bytesRead },
-    ...(userBytesWritten > 0 ? { writeAmplification: written / userBytesWritten } : {}),
-    ...(userBytesRead > 0 ? { readAmplification: (get + scanBytesRead) / userBytesRead } : {}),
+    ...collectTrafficStats(writer, {
+      userBytesWritten,
+      userBytesRead,
+      bytesWritten: compactor.bytesWritten,
+      bytesRead: { get, scan: scanBytesRead, compaction: compactor.bytesRead },
+    }),
     cacheHits: cache.hits,
     cacheMisses: cache.misses,
     filterChecks: tree.counters.filterChecks,
@@ -58,9 +57,6 @@ export function collectLsmStats(
       scanBuffers: tree.runs.memoryBytes,
       threads: background.memoryBytes,
     },
-    syncs: writer.syncCount,
-    writes: writer.writeCount,
-    mappedWrites: writer.mappedWriteCount,
     recovery: {
       ...tree.recovery,
       ...(failure === undefined ? {} : { backgroundFailure: failure }),

@@ -13,7 +13,7 @@ import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
 import { ioError } from "../errors.ts";
 import { addToCache, openCached } from "../storage/file-cache.ts";
-import type { File } from "../storage/filesystem.ts";
+import { type File, yieldThroughFile } from "../storage/filesystem.ts";
 import { createLogFile, formatLogName, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
 import { writeManifest } from "../storage/manifest.ts";
@@ -187,8 +187,6 @@ export class FileList {
 
 /** Removed files are truncated in steps of this size, which take about a millisecond each. */
 const TRUNCATE_STEP_BYTES = 2 * 1024 * 1024;
-/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
-const YIELD_READ_BUFFER = new Uint8Array(1);
 
 // Maps file numbers to files, both current and retired.
 
@@ -258,7 +256,7 @@ export class FileTable {
       const step = TRUNCATE_STEP_BYTES;
       for (let left = file.sizeSync() - step; left > 0; left -= step) {
         file.truncateSync(left);
-        await file.read(YIELD_READ_BUFFER, 0, 1, 0);
+        await yieldThroughFile(file);
         this.onRemovalStep();
       }
       file.closeSync();

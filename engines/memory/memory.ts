@@ -26,7 +26,7 @@ import {
 import { ignoreIoErrors } from "../errors.ts";
 import { checkDurability, readSettings } from "../options.ts";
 import { writeCheckpoint } from "../storage/checkpoint.ts";
-import type { FolderLock } from "../storage/filesystem.ts";
+import { type FolderLock, yieldThroughFile } from "../storage/filesystem.ts";
 import { type FolderIdentity, openInFolder } from "../storage/folder.ts";
 import type { HotUpdate } from "../storage/hot/hot-values.ts";
 import type { BatchReader } from "../storage/index/index-cursor.ts";
@@ -34,6 +34,7 @@ import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
 import type { FileSlotUpdate } from "../storage/log/log-reader.ts";
 import { LoggedEngine } from "../storage/log/logged-engine.ts";
 import { LOGGED_CAPABILITIES, RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
+import { collectTrafficStats } from "../storage/traffic-stats.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { FileList, FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
 import { attachToMemory } from "./memory-reader.ts";
@@ -75,8 +76,6 @@ interface MemorySettings {
   readonly fileSizeBytes: number;
 }
 
-/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
-const YIELD_READ_BUFFER = new Uint8Array(1);
 /** Each time this many bytes have been written, the engine checks whether to reclaim space. */
 const RECLAIM_INTERVAL_BYTES = 16 * 1024;
 /** The bytes of writes that a step of a snapshot admits even if it copies nothing. */
@@ -94,7 +93,6 @@ class MemoryEngine extends LoggedEngine {
   readonly #recovery: Record<string, number | string | boolean>;
   #snapshotting: Promise<void> | undefined;
   #snapshotFailure: string | undefined;
-  #lastEventId = 0;
   #bytesUntilReclaim = 0;
   #snapshotBytesWritten = 0;
   /** The size of the live keys and values; `#liveRecordBytes` is the size of their records. */
@@ -203,10 +201,6 @@ class MemoryEngine extends LoggedEngine {
     this.#table.remove(number);
   }
 
-  protected nextEventId(): number {
-    return ++this.#lastEventId;
-  }
-
   protected override prefetch(hashes: Uint32Array, count: number): void {
     super.prefetch(hashes, count);
     this.#values.getHotValues().fetch(hashes, count);
@@ -265,19 +259,17 @@ class MemoryEngine extends LoggedEngine {
 
   stats(): EngineStats {
     const diskBytes = this.#files.diskBytes + this.retired.sizeBytes;
-    const written = { log: this.writer.bytesWritten, snapshot: this.#snapshotBytesWritten };
     const { userBytesWritten, userBytesRead } = this;
     const snapshotFailure = this.#snapshotFailure;
     const values = this.#values;
     return {
       keys: this.keyCount,
-      userBytesWritten,
-      userBytesRead,
-      bytesWritten: written,
-      ...(userBytesWritten > 0
-        ? { writeAmplification: (written.log + written.snapshot) / userBytesWritten }
-        : {}),
-      ...(userBytesRead > 0 ? { readAmplification: values.bytesReadByUsers / userBytesRead } : {}),
+      ...collectTrafficStats(this.writer, {
+        userBytesWritten,
+        userBytesRead,
+        bytesWritten: { snapshot: this.#snapshotBytesWritten },
+        bytesRead: { ...values.bytesRead },
+      }),
       ...(this.#liveBytes > 0 ? { spaceAmplification: diskBytes / this.#liveBytes } : {}),
       ...values.stats(),
       stalls: this.pacer.stalls,
@@ -294,9 +286,6 @@ class MemoryEngine extends LoggedEngine {
         // The log writer's buffer, which holds the newest records.
         tail: this.writer.memoryBytes,
       },
-      syncs: this.writer.syncCount,
-      writes: this.writer.writeCount,
-      mappedWrites: this.writer.mappedWriteCount,
       recovery: { ...this.#recovery, ...(snapshotFailure ? { snapshotFailure } : {}) },
     };
   }
@@ -318,14 +307,10 @@ class MemoryEngine extends LoggedEngine {
       readValue: this.#values.view,
       fileSizeBytes: this.#settings.fileSizeBytes,
       nextId: () => this.#files.nextId(),
-      pause: () => this.#yieldToEventLoop(),
+      pause: () => yieldThroughFile(this.#files.open.file),
       beforeSync: () => {},
       assertOpen: () => this.assertOpen(),
     };
-  }
-
-  #yieldToEventLoop(): Promise<unknown> {
-    return this.#files.open.file.read(YIELD_READ_BUFFER, 0, 1, 0);
   }
 
   #replaceFiles(): Promise<number> {
@@ -334,7 +319,7 @@ class MemoryEngine extends LoggedEngine {
     return replaceWithSnapshot({
       ...this.#createSnapshotDeps(),
       pause: async (copiedBytes) => {
-        await this.#yieldToEventLoop();
+        await yieldThroughFile(this.#files.open.file);
         pacer.credit(Math.max(STEP_CREDIT_BYTES_MIN, copiedBytes));
       },
       beforeSync: (bytes) => pacer.credit(bytes),

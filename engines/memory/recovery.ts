@@ -78,15 +78,6 @@ export function recoverMemory(
   table: FileTable,
 ): RecoveredMemory {
   const listed = readListedFiles(options, (name) => parseStoreFileId(name) > 0);
-  const sequences = new SequenceTable();
-  const zeroCounters = {
-    sequence: 0,
-    keys: 0,
-    liveBytes: 0,
-    liveRecordBytes: 0,
-    records: 0,
-    tornBytes: 0,
-  };
   const files: StoreFile[] = [];
   const recovery: Recovery = {
     options,
@@ -94,9 +85,14 @@ export function recoverMemory(
     hot,
     table,
     files,
-    sequences,
+    sequences: new SequenceTable(),
     durability: undefined,
-    ...zeroCounters,
+    tornBytes: 0,
+    sequence: 0,
+    keys: 0,
+    liveBytes: 0,
+    liveRecordBytes: 0,
+    records: 0,
   };
   try {
     for (const [i, entry] of listed.entries()) {

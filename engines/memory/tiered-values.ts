@@ -10,22 +10,15 @@
 //  I2. Only gets count as uses and bring values into memory; scans and snapshots do not.
 
 import type { EngineStats } from "../engine.ts";
-import { corruption, ioError } from "../errors.ts";
+import { corruption } from "../errors.ts";
 import { type HotUpdate, HotValues } from "../storage/hot/hot-values.ts";
 import type { EntryArena } from "../storage/index/entry-arena.ts";
 import type { VersionedIndex } from "../storage/index/versioned-index.ts";
 import type { LogWriter } from "../storage/log/log-writer.ts";
+import { readRecord } from "../storage/log/read-record.ts";
 import type { Clock } from "../storage/machine.ts";
-import {
-  keyLengthAt,
-  RECORD_HEADER_BYTES,
-  ReadPool,
-  type RecordBuffer,
-  recordBytes,
-  valueLengthAt,
-  verifyRecord,
-} from "../storage/record.ts";
-import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
+import { RECORD_HEADER_BYTES, ReadPool, recordBytes, valueLengthAt } from "../storage/record.ts";
+import { type FileTable, OFFSET_UNIT_BYTES } from "./files.ts";
 
 /** One in this many gets is timed. Must be a power of two. */
 const SAMPLE_EVERY = 64;
@@ -40,7 +33,7 @@ export class TieredValues {
   #isShared = false;
   /** Releases the write lock that hides the superseded value from other threads. */
   #release: (() => void) | undefined;
-  readonly #bytesRead = { get: 0, scan: 0, snapshot: 0 };
+  readonly bytesRead = { get: 0, scan: 0, snapshot: 0 };
   #gets = 0;
   #hits = 0;
   #misses = 0;
@@ -158,19 +151,10 @@ export class TieredValues {
     times.add(this.#clock.now() - startNs);
   }
 
-  /** Bytes read from files by gets and scans. */
-  get bytesReadByUsers(): number {
-    return this.#bytesRead.get + this.#bytesRead.scan;
-  }
-
-  stats(): Pick<
-    EngineStats,
-    "bytesRead" | "cacheHits" | "cacheMisses" | "hitLatencyNs" | "missLatencyNs"
-  > {
+  stats(): EngineStats {
     const hitLatencyNs = this.#hitTimes.meanNs;
     const missLatencyNs = this.#missTimes.meanNs;
     return {
-      bytesRead: { ...this.#bytesRead },
       cacheHits: this.#hits,
       cacheMisses: this.#misses,
       ...(hitLatencyNs === undefined ? {} : { hitLatencyNs }),
@@ -198,7 +182,7 @@ export class TieredValues {
   ): Uint8Array {
     const before = this.#cold.bytesRead;
     const value = this.#cold.read(this.#versions.index.entries, id, a, b, c);
-    this.#bytesRead[purpose] += this.#cold.bytesRead - before;
+    this.bytesRead[purpose] += this.#cold.bytesRead - before;
     return value;
   }
 }
@@ -233,48 +217,13 @@ export class ColdReader {
     const bytes = recordBytes(entries.keyLength(id), length);
     const at = this.#pool.take(bytes);
     const { buffer } = this.#pool;
-    this.#fill(buffer, at, bytes, stored, offset);
-    if (!hasKey(buffer, at, entries, id) || valueLengthAt(buffer, at) !== length) {
-      throw corruption(
-        stored.file.path,
-        offset,
-        "the record does not match the expected key and value length",
-      );
+    readRecord(buffer, at, bytes, stored, offset, entries, id);
+    this.bytesRead += bytes;
+    if (valueLengthAt(buffer, at) !== length) {
+      throw corruption(stored.file.path, offset, "the record has a value of another length");
     }
     return buffer.bytes.subarray(at + valueAt, at + valueAt + length);
   }
-
-  #fill(
-    buffer: RecordBuffer,
-    at: number,
-    length: number,
-    { file, id }: StoreFile,
-    offset: number,
-  ): void {
-    let count: number;
-    try {
-      count = file.readSync(buffer.bytes, at, length, offset);
-    } catch (cause) {
-      throw ioError(cause, `cannot read ${file.path}`, file.path);
-    }
-    this.bytesRead += count;
-    if (count < length) throw corruption(file.path, offset, "truncated record");
-    if (!verifyRecord(buffer, at, length, id, offset)) {
-      throw corruption(file.path, offset, "record checksum mismatch");
-    }
-  }
-}
-
-function hasKey(buffer: RecordBuffer, at: number, entries: EntryArena, id: number): boolean {
-  const length = keyLengthAt(buffer, at);
-  if (length !== entries.keyLength(id)) return false;
-  const page = entries.keyPage(id);
-  const start = entries.keyStart(id);
-  const keyStart = at + RECORD_HEADER_BYTES;
-  for (let i = 0; i < length; i++) {
-    if (buffer.bytes[keyStart + i] !== page[start + i]) return false;
-  }
-  return true;
 }
 
 // The mean latency of sampled gets. Sampling spares all other gets from reading the clock.

@@ -145,3 +145,10 @@ export function readFileSize(fileSystem: Pick<FileSystem, "openSync">, path: str
 export function syncFile(fileSystem: Pick<FileSystem, "openSync">, path: string): void {
   withFile(fileSystem, path, "write", (file) => file.syncSync());
 }
+
+const UNUSED_BYTE = new Uint8Array(1);
+
+/** Yields to the event loop by reading one byte, which also works in virtual time. */
+export function yieldThroughFile(file: File): Promise<unknown> {
+  return file.read(UNUSED_BYTE, 0, 1, 0);
+}

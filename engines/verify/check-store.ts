@@ -12,7 +12,8 @@
 import path from "node:path";
 import type { EngineOptions, VerifyProblem, VerifyReport } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { checkHintFiles, readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
+import { checkHintFiles } from "../hashlog/check-hint-files.ts";
+import { readHintCoveredBytes } from "../hashlog/hint.ts";
 import { LIVE_NAME } from "../hashlog/live-file.ts";
 import { HASHLOG_IDENTITY } from "../hashlog/segments.ts";
 import { LSM_IDENTITY } from "../lsm/recovery.ts";

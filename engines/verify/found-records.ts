@@ -18,8 +18,7 @@
 
 import path from "node:path";
 import { corruption, ioError } from "../errors.ts";
-import { readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
-import { readHint } from "../hashlog/hint.ts";
+import { readHint, readHintCoveredBytes } from "../hashlog/hint.ts";
 import { EntryKind } from "../lsm/table/block.ts";
 import { findBlocks, isEntryBlock } from "../lsm/table/block-search.ts";
 import { EntryRun } from "../lsm/table/entry-run.ts";

@@ -42,7 +42,7 @@ import {
   ignoreIoErrors,
   ioError,
 } from "../../errors.ts";
-import type { File, FileSystem } from "../filesystem.ts";
+import { type File, type FileSystem, yieldThroughFile } from "../filesystem.ts";
 import {
   checksumWords,
   computeLocationSeed,
@@ -392,7 +392,7 @@ export class LogWindow {
   }
 }
 
-interface LogFile {
+export interface LogFile {
   readonly id: number;
   readonly file: File;
   readonly sizeBytes: number;
@@ -406,10 +406,8 @@ export async function verifyLogFiles(
   const problems: VerifyProblem[] = [];
   let recordsChecked = 0;
   let bytesChecked = 0;
-  /** An asynchronous one-byte read per file lets the event loop run between files. */
-  const scratchByte = new Uint8Array(1);
   for (const { file, id, sizeBytes } of files) {
-    await file.read(scratchByte, 0, 1, 0);
+    await yieldThroughFile(file);
     try {
       readLogHeader(file, id);
       const scan = { file, fileId: id, from: LOG_HEADER_BYTES, durability };

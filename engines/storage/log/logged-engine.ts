@@ -73,6 +73,8 @@ export abstract class LoggedEngine implements Engine {
   protected readonly writer: LogWriter;
   protected readonly retired = new RetiredFiles(this.versions, (slot) => this.removeFile(slot));
   protected readonly pacer: WritePacer;
+  protected readonly nextEventId = (): number => ++this.#lastEventId;
+  #lastEventId = 0;
   readonly #lock: FolderLock;
   readonly #updatesInPlace: boolean;
   readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
@@ -91,23 +93,17 @@ export abstract class LoggedEngine implements Engine {
     this.durability = options.durability;
     this.#lock = lock;
     this.#updatesInPlace = tail.updatesInPlace ?? false;
-    this.pacer = new WritePacer(options, () => this.nextEventId());
+    this.pacer = new WritePacer(options, this.nextEventId);
     this.writer = new LogWriter({
       durability: options.durability,
       writeGrouping: options.writeGrouping,
       scratch: options.scratch,
       bufferBytes: computeLogBufferBytes(options.cacheBytes),
-      onCommit: () => {
-        this.versions.commit();
-        this.onCommitted();
-      },
-      onRollback: () => this.#rollback(),
+      onCommit: () => this.versions.commit(),
+      onRollback: () => this.#atomically(() => this.#undo()),
       ...tail,
     });
   }
-
-  /** Called when the writes so far can no longer be undone. */
-  protected onCommitted(): void {}
 
   /**
    * Overwrites the entry's latest value if it is still only in the log's buffer. Returns whether it
@@ -135,7 +131,6 @@ export abstract class LoggedEngine implements Engine {
   protected indexDelete(_id: number, _offset: number): void {}
   /** Removes the retired file in this slot, which nothing reads any more. */
   protected abstract removeFile(slot: number): void;
-  protected abstract nextEventId(): number;
   protected abstract closeFiles(): Promise<void>;
   abstract compact(): Promise<void>;
   abstract verify(): Promise<VerifyReport>;
@@ -195,8 +190,7 @@ export abstract class LoggedEngine implements Engine {
         if (value !== undefined) this.#appendPut(key, this.#findOrInsertId(key), value, flags);
         else this.#appendDelete(key, this.#findOrInsertId(key), flags);
       });
-    if (this.#owned === undefined) append();
-    else this.#owned.atomically(append);
+    this.#atomically(append);
     return this.#commit();
   }
 
@@ -341,8 +335,7 @@ export abstract class LoggedEngine implements Engine {
     if (unneeded <= neededMax || unneeded < REBUILD_KEYS_MIN) return;
     if (this.writer.failure !== undefined) return;
     this.writer.writeAll();
-    if (this.#owned === undefined) this.versions.rebuild();
-    else this.#owned.atomically(() => this.versions.rebuild());
+    this.#atomically(() => this.versions.rebuild());
     this.#order?.invalidate();
     this.#order = undefined;
   }
@@ -380,9 +373,10 @@ export abstract class LoggedEngine implements Engine {
     return id;
   }
 
-  #rollback(): void {
-    if (this.#owned === undefined) this.#undo();
-    else this.#owned.atomically(() => this.#undo());
+  /** Runs a change that other threads must not see half done. */
+  #atomically(change: () => void): void {
+    if (this.#owned === undefined) change();
+    else this.#owned.atomically(change);
   }
 
   #undo(): void {

@@ -23,8 +23,8 @@ function createFileSystem(name: string, content: Uint8Array): MemoryFileSystem {
 function dumpHint(content: Uint8Array, id: number): string | undefined {
   const hint = readHint(createFileSystem(formatHintName(id), content), STORE_DIR, id);
   if (hint === undefined) return undefined;
-  const { coveredBytes, minSequence, maxSequence, fingerprint } = hint;
-  const lines = [[coveredBytes, minSequence, maxSequence, fingerprint].join()];
+  const { coveredBytes, maxSequence, fingerprint } = hint;
+  const lines = [[coveredBytes, maxSequence, fingerprint].join()];
   hint.forEach((kind, bytes, start, keyLength, valueLength, offset, sequence) => {
     const key = Buffer.from(bytes.subarray(start, start + keyLength)).toString("hex");
     lines.push([kind, key, valueLength, offset, sequence].join());

@@ -71,6 +71,7 @@ class TestStore {
       table,
       active: () => this.#active!,
       sequence: () => 1000,
+      nextEventId: () => 1,
       changeManifest: (change) => change(),
       onWritten: () => {},
       onDropped: () => {},
