@@ -63,8 +63,7 @@ function parseFileId(name: string): number | undefined {
  */
 export function recoverStore(options: EngineOptions, imageBytes: number): RecoveredStore {
   const listed = readListedFiles(options, (name) => parseFileId(name) !== undefined);
-  const opened: File[] = [];
-  const recovery = new Recovery(options, imageBytes, opened);
+  const recovery = new Recovery(options, imageBytes);
   try {
     for (const [i, entry] of listed.entries()) recovery.recoverFile(entry, i === listed.length - 1);
     recovery.truncateAndSyncLogs();
@@ -72,7 +71,7 @@ export function recoverStore(options: EngineOptions, imageBytes: number): Recove
     removeOrphans(options, (name) => parseFileId(name) !== undefined && !names.has(name));
     return recovery.getResult();
   } catch (error) {
-    for (const file of opened) file.closeSync();
+    for (const file of recovery.opened) file.closeSync();
     throw error;
   }
 }
@@ -80,7 +79,7 @@ export function recoverStore(options: EngineOptions, imageBytes: number): Recove
 class Recovery {
   readonly #options: EngineOptions;
   readonly #imageBytes: number;
-  readonly #opened: File[];
+  readonly opened: File[] = [];
   readonly #tables: RecoveredTable[] = [];
   readonly #valueFiles = new Set<number>();
   readonly #memtables: { memtable: Memtable; endOffset: number }[] = [];
@@ -90,10 +89,9 @@ class Recovery {
   #tornBytes = 0;
   #scannedRecords = 0;
 
-  constructor(options: EngineOptions, imageBytes: number, opened: File[]) {
+  constructor(options: EngineOptions, imageBytes: number) {
     this.#options = options;
     this.#imageBytes = imageBytes;
-    this.#opened = opened;
   }
 
   recoverFile(entry: ManifestEntry, isLast: boolean): void {
@@ -109,7 +107,7 @@ class Recovery {
     const file = isTable
       ? openCached(fileSystem, filePath, "read")
       : fileSystem.openSync(filePath, "write");
-    this.#opened.push(file);
+    this.opened.push(file);
     if (isTable) this.#recoverTable(file, id, entry.level ?? 0);
     else this.#recoverLog(file, id, entry.sizeBytes, isLast);
   }

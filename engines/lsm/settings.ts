@@ -237,17 +237,13 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
   const given = completeLsmSettings(options);
   const policy = findLoadedPolicy(given.compaction) ?? getFallbackPolicy(given.compaction, options);
   if (given.tiered && given.compaction !== "tiered") {
-    throw new EngineError(
-      "ENGINE_OPTION",
-      "conflicting settings for engine lsm: tiered is true, but compaction is " +
-        `${given.compaction}; remove tiered`,
+    throw createConflictError(
+      `tiered is true, but compaction is ${given.compaction}; remove tiered`,
     );
   }
   if (given.levelBaseBytes < given.tableBytes) {
-    throw new EngineError(
-      "ENGINE_OPTION",
-      "conflicting settings for engine lsm: levelBaseBytes " +
-        `${given.levelBaseBytes} is below tableBytes ${given.tableBytes}, so ` +
+    throw createConflictError(
+      `levelBaseBytes ${given.levelBaseBytes} is below tableBytes ${given.tableBytes}, so ` +
         "level 1 could never hold a table; raise levelBaseBytes",
     );
   }
@@ -255,9 +251,8 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
   // apply to a policy with `onlyRuns`, which keeps all tables as sorted runs in level 0.
   const minSpacePercent = Math.ceil(100 + computeUpperLevelsPercent(given.sizeRatio) / 0.6);
   if (!policy.onlyRuns && given.spacePercentMax < minSpacePercent) {
-    throw new EngineError(
-      "ENGINE_OPTION",
-      `conflicting settings for engine lsm: sizeRatio ${given.sizeRatio} ` +
+    throw createConflictError(
+      `sizeRatio ${given.sizeRatio} ` +
         `requires spacePercentMax of at least ${minSpacePercent}, got ` +
         `${given.spacePercentMax}; raise either setting`,
     );
@@ -267,9 +262,8 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
     given.memtableBytes > computeDefaultMemtableBytes(options) &&
     2 * given.memtableBytes > options.cacheBytes
   ) {
-    throw new EngineError(
-      "ENGINE_OPTION",
-      `conflicting settings for engine lsm: two memtables of ${given.memtableBytes} bytes ` +
+    throw createConflictError(
+      `two memtables of ${given.memtableBytes} bytes ` +
         `exceed cacheBytes (${options.cacheBytes}); raise cacheBytes or lower memtableBytes`,
     );
   }
@@ -279,4 +273,8 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
     cacheBytes: options.cacheBytes,
     blockCacheBytes: Math.max(0, options.cacheBytes - 2 * given.memtableBytes),
   };
+}
+
+function createConflictError(problem: string): EngineError {
+  return new EngineError("ENGINE_OPTION", `conflicting settings for engine lsm: ${problem}`);
 }

@@ -2,7 +2,7 @@
 
 import type { Durability, VerifyProblem, VerifyReport } from "../engine.ts";
 import { corruption, EngineError } from "../errors.ts";
-import type { File } from "../storage/filesystem.ts";
+import { type File, yieldThroughFile } from "../storage/filesystem.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { LogWindow, verifyLogFiles } from "../storage/log/log-file.ts";
 import { keyLengthAt, RECORD_HEADER_BYTES, valueLengthAt } from "../storage/record.ts";
@@ -156,8 +156,6 @@ export class OfflineTableVerifier {
 /** Verifies a table, and returns the number of entries. Throws on corruption. */
 async function verifyTable(table: Table, values: ValueFileVerifier): Promise<number> {
   const { metadata, file } = table;
-  // The target of a one-byte asynchronous read, whose only purpose is to yield to the event loop.
-  const pause = new Uint8Array(1);
   readTableMetadata(file, metadata.id);
   table.reload();
   const feeder = new TableFeeder([table], {
@@ -182,7 +180,7 @@ async function verifyTable(table: Table, values: ValueFileVerifier): Promise<num
     if (source.kind === EntryKind.pointer) values.check(file, source);
     entries++;
     source.advance();
-    if (entries % PAUSE_ENTRIES === 0) await file.read(pause, 0, 1, 0);
+    if (entries % PAUSE_ENTRIES === 0) await yieldThroughFile(file);
   }
   if (entries !== metadata.entryCount) {
     const what = `${file.path} has ${entries} entries, expected ${metadata.entryCount}`;
