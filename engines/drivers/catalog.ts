@@ -133,13 +133,12 @@ export function listDriverSources(name: DriverName): string[] {
 const sourceHashes = new Map<DriverName, string>();
 
 export function hashDriverSources(name: DriverName): string {
-  if (!sourceHashes.has(name)) {
+  return sourceHashes.getOrInsertComputed(name, () => {
     const hash = createHash("sha256");
     for (const file of listDriverSources(name)) {
       const bytes = nodeFileSystem.readFileSync(path.join(DRIVER_SOURCES_DIR, file));
       hash.update(`${file}\0${bytes.length}\0`).update(bytes);
     }
-    sourceHashes.set(name, hash.digest("hex").slice(0, 16));
-  }
-  return sourceHashes.get(name)!;
+    return hash.digest("hex").slice(0, 16);
+  });
 }

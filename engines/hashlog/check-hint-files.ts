@@ -8,10 +8,11 @@
 import path from "node:path";
 import type { VerifyProblem } from "../engine.ts";
 import { type FileSystem, withFile } from "../storage/filesystem.ts";
+import { formatLogName } from "../storage/log/log-file.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
 import { computeSegmentFingerprint, readHintCoveredBytes } from "./hint.ts";
 import { describeOtherVersion, isLiveFileIntact, LIVE_NAME, readLiveLayout } from "./live-file.ts";
-import { formatSegmentName, parseSegmentId } from "./segments.ts";
+import { parseSegmentId } from "./segments.ts";
 
 interface HintFilesReport {
   readonly problems: readonly VerifyProblem[];
@@ -76,7 +77,7 @@ function checkLiveFile(
     const layout = readLiveLayout(file, listed);
     if ("problem" in layout) return layout;
     for (const [id, { sizeBytes, fingerprint }] of layout.segments) {
-      const name = formatSegmentName(id);
+      const name = formatLogName(id);
       if (fingerprint !== readSegmentFingerprint(fileSystem, dir, name, sizeBytes)) {
         return { problem: describeOtherVersion(name) };
       }

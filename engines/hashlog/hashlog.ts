@@ -28,7 +28,7 @@ import { checkDurability, readSettings } from "../options.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { openInFolder } from "../storage/folder.ts";
-import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
+import { formatLogName, LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log/log-file.ts";
 import { attachToLog, type FileSlotUpdate } from "../storage/log/log-reader.ts";
 import { LoggedEngine } from "../storage/log/logged-engine.ts";
 import type { TailUpdate } from "../storage/log/tail-parts.ts";
@@ -51,7 +51,7 @@ import { type HashLogSettings, MERGE_INTERVAL_BYTES, Merger } from "./merger.ts"
 import { RecordReader } from "./record-reader.ts";
 import { recoverSegments } from "./recovery.ts";
 import { RunReader } from "./run-reader.ts";
-import { formatSegmentName, HASHLOG_IDENTITY, type Segment, SegmentTable } from "./segments.ts";
+import { HASHLOG_IDENTITY, type Segment, SegmentTable } from "./segments.ts";
 import { HASHLOG_PROFILES, HASHLOG_SETTINGS } from "./settings.ts";
 
 const CAPABILITIES: Capabilities = { ...LOGGED_CAPABILITIES, compactsOnWrites: true };
@@ -110,7 +110,7 @@ class HashLog extends LoggedEngine {
     this.#segments = table;
     table.onRemoved = (id) => this.#cache.tail.drop(id);
     table.onSlot = (slot, id) => {
-      this.publishFile(slot, id === undefined ? undefined : { id, name: formatSegmentName(id) });
+      this.publishFile(slot, id === undefined ? undefined : { id, name: formatLogName(id) });
     };
     this.#cache = new HashLogCache(
       options.cacheBytes,
@@ -174,7 +174,7 @@ class HashLog extends LoggedEngine {
 
   protected publishFiles(notify: (update: FileSlotUpdate | TailUpdate) => void): void {
     for (const { slot, id } of this.#segments.all) {
-      notify({ kind: "file", slot, file: { id, name: formatSegmentName(id) } });
+      notify({ kind: "file", slot, file: { id, name: formatLogName(id) } });
     }
     this.#cache.tail.describe(notify);
   }
@@ -287,27 +287,30 @@ class HashLog extends LoggedEngine {
   }
 
   async verify(): Promise<VerifyReport> {
-    this.assertOpen();
-    this.writer.writeAll();
-    const segments = this.#segments.copyListed(this.writer.endOffset);
-    const slots = segments.map(({ slot }) => slot);
-    return this.retired.hold(slots, () => verifyLogFiles(segments, this.options.durability));
+    return this.#withSegments((segments) => verifyLogFiles(segments, this.durability));
   }
 
   async checkpoint(dir: string): Promise<void> {
+    const { fileSystem } = this.options;
+    await this.#withSegments((segments) => {
+      const sources = segments.map(({ id, sizeBytes, file }) => {
+        return { name: formatLogName(id), sizeBytes, file };
+      });
+      const copy = () => copyFiles(fileSystem, dir, sources);
+      return writeCheckpoint(fileSystem, dir, HASHLOG_IDENTITY, copy);
+    });
+  }
+
+  /** Passes the segments as they are now, and keeps their files while writes and merges go on. */
+  #withSegments<T>(read: (segments: readonly Segment[]) => Promise<T>): Promise<T> {
     this.assertOpen();
     this.writer.writeAll();
-    const segments = this.#segments.copyListed(this.writer.endOffset);
+    const segments = this.#segments.listed.map((segment) => {
+      const sizeBytes = segment === this.#active ? this.writer.endOffset : segment.sizeBytes;
+      return { ...segment, sizeBytes };
+    });
     const slots = segments.map(({ slot }) => slot);
-    const sources = segments.map(({ id, sizeBytes, file }) => ({
-      name: formatSegmentName(id),
-      sizeBytes,
-      file,
-    }));
-    const { fileSystem } = this.options;
-    await this.retired.hold(slots, () =>
-      writeCheckpoint(fileSystem, dir, HASHLOG_IDENTITY, () => copyFiles(fileSystem, dir, sources)),
-    );
+    return this.retired.hold(slots, () => read(segments));
   }
 
   stats(): EngineStats {

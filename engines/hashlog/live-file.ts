@@ -17,10 +17,11 @@ import { corruption } from "../errors.ts";
 import { type File, type FileSystem, withFile } from "../storage/filesystem.ts";
 import { replaceFile } from "../storage/folder.ts";
 import type { KeyIndex } from "../storage/index/key-index.ts";
+import { formatLogName } from "../storage/log/log-file.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
 import { checksumFile, checksumWords, createRecordBuffer } from "../storage/record.ts";
 import { computeSegmentFingerprint } from "./hint.ts";
-import { formatSegmentName, type Segment } from "./segments.ts";
+import type { Segment } from "./segments.ts";
 
 /**
  * The file has the suffix of hint files because it is optional too: without it, opening is only
@@ -146,7 +147,7 @@ export function readLiveLayout(
   let at = LIVE_HEAD_WORDS;
   for (let i = 0; i < head[6]!; i++) {
     const [id = 0, sizeBytes = 0, fingerprint = 0] = readWords(file, at, LIVE_SEGMENT_HEAD_WORDS);
-    const name = formatSegmentName(id);
+    const name = formatLogName(id);
     if (!listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes)) {
       return { offset: at * 4, problem: describeOtherVersion(name) };
     }

@@ -16,7 +16,7 @@ import { ignoreIoErrors, ioError } from "../errors.ts";
 import { addToCache } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
+import { createLogFile, formatLogName, LOG_HEADER_BYTES } from "../storage/log/log-file.ts";
 import { writeManifest } from "../storage/manifest.ts";
 
 export const HASHLOG_IDENTITY: FolderIdentity = { engine: "hashlog", format: 1 };
@@ -65,10 +65,6 @@ export function createEmptySegment(id: number, slot: number, file: File): Segmen
   };
 }
 
-export function formatSegmentName(id: number): string {
-  return `${String(id).padStart(6, "0")}.log`;
-}
-
 export function formatHintName(id: number): string {
   return `${String(id).padStart(6, "0")}.hint`;
 }
@@ -80,7 +76,7 @@ export function parseSegmentId(name: string): number | undefined {
 }
 
 export function getSegmentPath(dir: string, id: number): string {
-  return path.join(dir, formatSegmentName(id));
+  return path.join(dir, formatLogName(id));
 }
 
 export class SegmentTable {
@@ -116,17 +112,6 @@ export class SegmentTable {
   /** Segments in the order of the manifest, without retired ones. */
   get listed(): readonly Segment[] {
     return this.#listed;
-  }
-
-  /**
-   * Returns copies of the listed segments, with `activeBytes` as the size of the active segment, so
-   * that they can be read while writes continue.
-   */
-  copyListed(activeBytes: number): Segment[] {
-    const last = this.#listed.length - 1;
-    return this.#listed.map((segment, i) =>
-      i < last ? { ...segment } : { ...segment, sizeBytes: activeBytes },
-    );
   }
 
   /** All segments that have a slot. */
@@ -209,7 +194,7 @@ export class SegmentTable {
   /** Writes the manifest, and only then changes the table. */
   #list(segments: readonly Segment[], closed = false): void {
     const entries = segments.map(({ id, sizeBytes }, i) => ({
-      name: formatSegmentName(id),
+      name: formatLogName(id),
       sizeBytes: i < segments.length - 1 || closed ? sizeBytes : undefined,
     }));
     writeManifest(this.#options.fileSystem, this.#options.dir, entries);

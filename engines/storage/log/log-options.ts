@@ -24,12 +24,9 @@ export interface LogTailOptions {
   ) => RecordBuffer;
 }
 
-export interface LogBufferOptions extends LogTailOptions {
+export interface LogWriterOptions extends LogTailOptions {
   /** The buffer size, and so the size of the log tail that is read from memory. A multiple of 4. */
   readonly bufferBytes: number;
-}
-
-export interface LogWriterOptions extends LogBufferOptions {
   readonly durability: Durability;
   /** At `os` durability, whether a commit covers one write or all writes of an event-loop tick. */
   readonly writeGrouping: "one" | "tick";

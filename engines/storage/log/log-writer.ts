@@ -47,7 +47,7 @@ import {
   storeRecordChecksum,
   storeRecordChecksums,
 } from "../record.ts";
-import type { LogBufferOptions, LogWriterOptions, OtherWriters } from "./log-options.ts";
+import type { LogWriterOptions, OtherWriters } from "./log-options.ts";
 import { setPreallocation } from "./preallocation.ts";
 
 const EMPTY = new Uint8Array(0);
@@ -170,7 +170,8 @@ export class LogWriter {
    * Reserves buffer space for a batch of `length` bytes, so that it is written or undone as a unit.
    */
   reserve(length: number): void {
-    const needed = LogBuffer.computeSpaceNeeded(length);
+    // A sync mark may precede the records.
+    const needed = length + recordBytes(0, 0);
     if (this.#buffer.hasSpace(needed)) return;
     this.#closeGroup();
     this.#buffer.restart(needed);
@@ -198,7 +199,7 @@ export class LogWriter {
     if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.reserve(length);
     if (this.#markOffset === 0) return;
-    this.#buffer.appendSyncMark(this.#markOffset);
+    this.#buffer.append(RecordKind.syncMark, 0, this.#markOffset, EMPTY, EMPTY);
     this.#markOffset = 0;
   }
 
@@ -391,7 +392,7 @@ export class LogWriter {
 // unwritten records.
 
 class LogBuffer {
-  readonly #options: LogBufferOptions;
+  readonly #options: LogWriterOptions;
   readonly #updatesInPlace: boolean;
   records: RecordBuffer;
   fileId = 0;
@@ -402,7 +403,7 @@ class LogBuffer {
   /** The buffer offset of the first record that was updated since the last write. */
   #updatedFrom = Number.POSITIVE_INFINITY;
 
-  constructor(options: LogBufferOptions) {
+  constructor(options: LogWriterOptions) {
     this.#options = options;
     this.#updatesInPlace = options.updatesInPlace ?? false;
     this.records = createRecordBuffer(options.bufferBytes);
@@ -483,10 +484,6 @@ class LogBuffer {
     return offset;
   }
 
-  appendSyncMark(coveredOffset: number): void {
-    this.append(RecordKind.syncMark, 0, coveredOffset, EMPTY, EMPTY);
-  }
-
   /**
    * Replaces the value and sequence number of the record at `offset`. The new value must have the
    * same length. Returns false, and changes nothing, if the record has already been written.
@@ -521,13 +518,6 @@ class LogBuffer {
     this.used = Math.max(offset, this.start) - this.start;
     assert(this.written <= this.used, "I4: written records are never truncated");
     if (this.#updatedFrom >= this.used) this.#updatedFrom = Number.POSITIVE_INFINITY;
-  }
-
-  /**
-   * Returns the space needed for `length` bytes of records, plus a sync mark that may precede them.
-   */
-  static computeSpaceNeeded(length: number): number {
-    return length + recordBytes(0, 0);
   }
 
   #releaseBuffer(): void {

@@ -2,9 +2,13 @@
 
 import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
-import { formatSegmentName, getSegmentPath } from "../../../engines/hashlog/segments.ts";
+import { getSegmentPath } from "../../../engines/hashlog/segments.ts";
 import { claimFolder } from "../../../engines/storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../../../engines/storage/log/log-file.ts";
+import {
+  createLogFile,
+  formatLogName,
+  LOG_HEADER_BYTES,
+} from "../../../engines/storage/log/log-file.ts";
 import { writeManifest } from "../../../engines/storage/manifest.ts";
 import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
@@ -35,7 +39,7 @@ describe("recovery", () => {
           at += length;
         }
         file.closeSync();
-        return { name: formatSegmentName(id), sizeBytes: at };
+        return { name: formatLogName(id), sizeBytes: at };
       };
       const newer = writeSegment(2, [
         [RecordKind.put, 20, "overwritten", "new"],
