@@ -21,16 +21,13 @@ import {
   encodePart,
   type PartByKind,
 } from "./member-messages.ts";
-import { ExponentialArrivals, type HeartbeatArrivals, NormalArrivals } from "./phi-accrual.ts";
+import { HeartbeatArrivals } from "./phi-accrual.ts";
 
 /**
  * The longest normal gap between heartbeats, in probe intervals. Longer gaps count as outages and
  * are ignored. The first heartbeat counts as a gap of this length.
  */
 const GAP_MAX_INTERVALS = 2;
-/** Akka's settings for the normal model, for an interval of one second. */
-const NORMAL_DEVIATION_MIN_INTERVALS = 0.1;
-const NORMAL_PAUSE_INTERVALS = 3;
 /** The bytes reserved for the kind, flag and count of a heartbeat message. */
 const BEATS_HEAD_BYTES = 8;
 /** The maximum number of unknown members per request, to avoid a burst of responses. */
@@ -155,18 +152,9 @@ export class Heartbeats {
   }
 
   #createArrivals(): HeartbeatArrivals {
-    const { phiModel, phiWindow: window, phiThreshold, probeIntervalMs } = this.#context.settings;
-    if (phiModel === "exponential") {
-      const longestMs = GAP_MAX_INTERVALS * probeIntervalMs;
-      return new ExponentialArrivals({ window, firstMs: longestMs, longestMs });
-    }
-    return new NormalArrivals({
-      window,
-      firstMs: probeIntervalMs,
-      threshold: phiThreshold,
-      deviationMinMs: NORMAL_DEVIATION_MIN_INTERVALS * probeIntervalMs,
-      pauseMs: NORMAL_PAUSE_INTERVALS * probeIntervalMs,
-    });
+    const { phiWindow: window, probeIntervalMs } = this.#context.settings;
+    const longestMs = GAP_MAX_INTERVALS * probeIntervalMs;
+    return new HeartbeatArrivals({ window, firstMs: longestMs, longestMs });
   }
 
   #nowMs(): number {

@@ -53,8 +53,6 @@ export interface SwimSettings {
    * A member counts as down above this phi; 8 means one false alarm in 10^8, if the model holds.
    */
   readonly phiThreshold: number;
-  /** The distribution of the intervals between heartbeats: as in Cassandra, or as in Akka. */
-  readonly phiModel: "exponential" | "normal";
   /** The number of heartbeats remembered per node. */
   readonly phiWindow: number;
   /**
@@ -85,7 +83,6 @@ const LAN: SwimSettings = {
   datagramBytes: 1400,
   queueMax: 4096,
   phiThreshold: 8,
-  phiModel: "exponential",
   phiWindow: 1000,
   phiPauseIntervals: 5,
 };
@@ -139,10 +136,10 @@ export function fitProfileToDistance(oneWayMs: number): Profile {
 export function resolveMembershipSettings(profile: Profile = "lan"): SwimSettings {
   const settings = typeof profile === "string" ? PROFILES[profile] : { ...LAN, ...profile };
   for (const [name, value] of Object.entries(settings)) {
-    if (typeof value !== "number") continue;
-    if (!(value > 0)) throwSettingsError(`${name} must be greater than 0, got ${value}`);
+    if (typeof value === "number" && !(value > 0))
+      throwSettingsError(`${name} must be greater than 0, got ${value}`);
   }
-  const { probeIntervalMs, probeTimeoutMs, datagramBytes, stallShare, phiModel } = settings;
+  const { probeIntervalMs, probeTimeoutMs, datagramBytes, stallShare } = settings;
   if (probeTimeoutMs >= probeIntervalMs) {
     throwSettingsError(`probeTimeoutMs must be less than probeIntervalMs, got ${probeTimeoutMs}`);
   }
@@ -158,9 +155,6 @@ export function resolveMembershipSettings(profile: Profile = "lan"): SwimSetting
     throwSettingsError(
       `datagramBytes must be at least ${DATAGRAM_BYTES_MIN}, got ${datagramBytes}`,
     );
-  }
-  if (phiModel !== "exponential" && phiModel !== "normal") {
-    throwSettingsError(`phiModel must be "exponential" or "normal", got ${phiModel}`);
   }
   return settings;
 }

@@ -124,17 +124,6 @@ describe("with the phi accrual detector", () => {
     expect(me.probes.marks()["membership reached no verdict after a stall"]).toBeGreaterThan(0);
   });
 
-  test("the normal model detects the end of regular heartbeats sooner", async () => {
-    const me = await startPhiMember({ profile: { phiModel: "normal" } });
-    await deliverHeartbeats(me, 60);
-    const lastMs = me.time.clock.nowMs() - 1000;
-    await me.time.pass(20_000);
-    const deadEvent = me.events.find(({ kind }) => kind === "dead")!;
-    // One interval, plus the allowed pause of three intervals, plus a few standard deviations.
-    expect(deadEvent.atMs - lastMs).toBeGreaterThan(4000);
-    expect(deadEvent.atMs - lastMs).toBeLessThan(7000);
-  });
-
   test("a node silent for reapMs is declared dead to all members, and later removed", async () => {
     const me = await startPhiMember({ profile: { reapMs: 60_000 } });
     const runRounds = async (seconds: number, from: number): Promise<void> => {

@@ -134,7 +134,6 @@ describe("settings", () => {
     // A timer that is late by the fraction `stallShare` of the probe interval counts as a stall.
     [{ probeTimeoutMs: 900 }, /stallShare must be less than 0.0?999.*, got 0.25/],
     [{ datagramBytes: 100 }, /at least 512/],
-    [{ phiModel: "gamma" as "normal" }, /"exponential" or "normal"/],
   ])("reject %j", (profile, message) => {
     expect(() => resolveMembershipSettings(profile)).toThrow(message);
     expect(() => resolveMembershipSettings(profile)).toThrow(
