@@ -6,6 +6,7 @@ import { RegisterState } from "../consensus/register-state.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { computeContext, formatContext } from "../versioning/codec.ts";
 import {
+  compareSets,
   type Dot,
   type DvvSet,
   EMPTY_SET,
@@ -41,7 +42,7 @@ function createSetFormat(name: PolicyName, requestMemory: number): CopyFormat {
     compare(a, b) {
       const x = decode(a);
       const y = decode(b);
-      if (name !== "lww") return policy.compare(x, y);
+      if (name !== "lww") return compareSets(x, y);
       // Concurrent writes do not conflict here: the copy whose version loses the merge is behind.
       const winner = listLiveVersions(policy.merge(x, y))[0]?.dot;
       const loses = (set: DvvSet): boolean =>

@@ -22,6 +22,7 @@ import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import type { LocalKeyspace } from "../replication/replica.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
+import { compareSets } from "../versioning/dvv-set.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { toMapKey } from "../wire/bytes.ts";
 import { inspectDifferences } from "./comparison.ts";
@@ -153,7 +154,7 @@ class CheckPass {
     const { replica, policy } = this.#local;
     const own = await replica.read(key);
     if (own === undefined) return false;
-    const order = policy.compare(policy.decode(versions), policy.decode(own));
+    const order = compareSets(policy.decode(versions), policy.decode(own));
     return order === "before" || order === "equal";
   }
 

@@ -24,7 +24,6 @@ import {
   compareActors,
   DvvEntry,
   type DvvSet,
-  EMPTY_SET,
   isLive,
   supersedeAll,
   Version,
@@ -44,7 +43,6 @@ const SLOT_BYTES_MAX = 1 + 5 * 8;
 
 const writer = new ByteWriter();
 
-/** Encodes a set, which must have no anonymous values (values that belong to no event). */
 export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
   writer.begin(9 + computeEntriesBytesMax(set.entries));
   writer.number(tag);
@@ -67,7 +65,7 @@ export function decodeSet(bytes: Uint8Array, tag: PolicyTag): DvvSet {
   }
   const entries = readEntries(reader);
   if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
-  return { entries, anonymous: EMPTY_SET.anonymous };
+  return { entries };
 }
 
 /** Returns an upper bound for the encoded size of the entries. */

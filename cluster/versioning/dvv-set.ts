@@ -137,11 +137,9 @@ export function isLive(version: Version): boolean {
   return version.state !== VersionState.superseded;
 }
 
-export function isSameRequest(a: RequestId, b: RequestId): boolean {
+function isSameRequest(a: RequestId, b: RequestId): boolean {
   return a.number === b.number && a.client === b.client;
 }
-
-const NONE: readonly never[] = [];
 
 /** The events seen from one actor; immutable. */
 export class DvvEntry implements ClockEntry {
@@ -163,28 +161,16 @@ export class DvvEntry implements ClockEntry {
 export interface DvvSet {
   /** One entry per actor, in ascending order. */
   readonly entries: readonly DvvEntry[];
-  /** Values of an incoming write, which no actor has numbered yet. */
-  readonly anonymous: readonly Version[];
 }
 
-/** Returns whether `a` is not newer than `b`. The actor is undefined for an anonymous value. */
-export type LessOrEqual = (
-  a: Version,
-  aActor: Actor | undefined,
-  b: Version,
-  bActor: Actor | undefined,
-) => boolean;
+/** Returns whether `a` is not newer than `b`. */
+export type LessOrEqual = (a: Version, aActor: Actor, b: Version, bActor: Actor) => boolean;
 
-export const EMPTY_SET: DvvSet = { entries: NONE, anonymous: NONE };
-
-/** Creates the set for an incoming write. `context` is empty for a write without a context. */
-export function newWithContext(context: readonly DvvEntry[], version: Version): DvvSet {
-  return { entries: context, anonymous: [version] };
-}
+export const EMPTY_SET: DvvSet = { entries: [] };
 
 /** Returns the number of live values. */
 export function countLiveVersions(set: DvvSet): number {
-  let count = set.anonymous.length;
+  let count = 0;
   for (const { slots } of set.entries) for (const slot of slots) if (isLive(slot)) count++;
   return count;
 }
@@ -271,17 +257,7 @@ function mergeSlot(slot: Version, other: Version | undefined): Version {
  * result shares `b`'s entries array.
  */
 export function sync(a: DvvSet, b: DvvSet): DvvSet {
-  const entries = reuseIfEqual(syncEntries(a.entries, b.entries, []), b.entries);
-  return { entries, anonymous: syncAnonymous(a, b) };
-}
-
-function syncAnonymous(a: DvvSet, b: DvvSet): readonly Version[] {
-  if (a.anonymous.length === 0 && b.anonymous.length === 0) return NONE;
-  const order = compareSets(a, b);
-  if (order === "before") return b.anonymous;
-  if (order === "after") return a.anonymous;
-  const isNew = (version: Version) => !a.anonymous.some((held) => isSameRequest(held, version));
-  return [...a.anonymous, ...b.anonymous.filter(isNew)];
+  return { entries: reuseIfEqual(syncEntries(a.entries, b.entries, []), b.entries) };
 }
 
 /** Returns the entries with a new event of the actor added. */
@@ -300,62 +276,49 @@ export function event(entries: readonly DvvEntry[], actor: Actor, version: Versi
   return result;
 }
 
-/**
- * Turns the single anonymous value of `written` into an event of the actor, and drops the versions
- * of `stored` that the write's context covers.
- */
-export function update(written: DvvSet, stored: DvvSet, actor: Actor): DvvSet {
-  const known = sync({ entries: written.entries, anonymous: NONE }, stored);
-  const entries = event(known.entries, actor, written.anonymous[0]!);
-  return { entries, anonymous: known.anonymous };
-}
-
-/** The winning value, and the entry that holds it; an anonymous value has no entry. */
-interface Winner {
-  readonly version: Version;
-  readonly by: DvvEntry | undefined;
-}
-
-function findLast(lessOrEqual: LessOrEqual, set: DvvSet): Winner | undefined {
-  let version: Version | undefined;
-  let by: DvvEntry | undefined;
-  for (const entry of set.entries) {
-    for (const slot of entry.slots) {
-      if (!isLive(slot)) continue;
-      if (version !== undefined && !lessOrEqual(version, by, slot, entry)) continue;
-      version = slot;
-      by = entry;
-    }
-  }
-  for (const slot of set.anonymous) {
-    if (version !== undefined && !lessOrEqual(version, by, slot, undefined)) continue;
-    version = slot;
-    by = undefined;
-  }
-  return version === undefined ? undefined : { version, by };
+/** Makes the version an event of the actor, and drops the versions that the context covers. */
+export function update(
+  context: readonly DvvEntry[],
+  version: Version,
+  stored: DvvSet,
+  actor: Actor,
+): DvvSet {
+  return { entries: event(sync({ entries: context }, stored).entries, actor, version) };
 }
 
 /** Returns the value that is not older than any other; undefined if no value is live. */
 export function last(lessOrEqual: LessOrEqual, set: DvvSet): Version | undefined {
-  return findLast(lessOrEqual, set)?.version;
+  let winner: Version | undefined;
+  let by: Actor | undefined;
+  for (const entry of set.entries) {
+    for (const slot of entry.slots) {
+      if (!isLive(slot)) continue;
+      if (winner !== undefined && !lessOrEqual(winner, by!, slot, entry)) continue;
+      winner = slot;
+      by = entry;
+    }
+  }
+  return winner;
 }
 
 /** Reduces the set to its newest value. The other values leave only their request ids. */
 export function lww(lessOrEqual: LessOrEqual, set: DvvSet): DvvSet {
-  const winner = findLast(lessOrEqual, set);
+  const winner = last(lessOrEqual, set);
   const entries: DvvEntry[] = [];
   for (const entry of set.entries) {
     const slots: Version[] = [];
     for (const slot of entry.slots) {
-      slots.push(slot === winner?.version || !isLive(slot) ? slot : slot.superseded());
+      slots.push(slot === winner || !isLive(slot) ? slot : slot.superseded());
     }
     entries.push(new DvvEntry(entry, entry.counter, slots));
   }
-  const isAnonymous = winner !== undefined && winner.by === undefined;
-  return { entries, anonymous: isAnonymous ? [winner.version] : NONE };
+  return { entries };
 }
 
-/** Compares two sets by the events that each has seen, and those that each has seen overwritten. */
+/**
+ * Compares two sets by the events that each has seen, and those that each has seen overwritten.
+ * Returns `before` if `b` has seen everything that `a` has, and more.
+ */
 export function compareSets(a: DvvSet, b: DvvSet): Order {
   let isAhead = false;
   let isBehind = false;
@@ -395,7 +358,7 @@ function supersedes(a: DvvEntry, b: DvvEntry): boolean {
 const SCAN_MAX = 24;
 
 /**
- * Merges both sides, without anonymous values, and treats two events of one request as one write.
+ * Merges both sides, and treats two events of one request as one write.
  *
  * A write that has seen one event of a request has seen the request. So when an event is
  * superseded, every other event of its request is as well, even one that arrives later. Two live
@@ -495,14 +458,10 @@ function includes(versions: readonly Version[], request: RequestId): boolean {
   return false;
 }
 
-/** Finds an event of the request, if the entries still retain its id. */
-export function findRequest(entries: readonly DvvEntry[], request: RequestId): Dot | undefined {
-  for (const { node, epoch, counter, slots } of entries) {
-    for (let i = 0; i < slots.length; i++) {
-      if (isSameRequest(slots[i]!, request)) return { node, epoch, counter: counter - i };
-    }
-  }
-  return undefined;
+/** Returns whether the set has an event of the request, and still retains its id. */
+export function hasRequest(set: DvvSet, request: RequestId): boolean {
+  for (const { slots } of set.entries) if (includes(slots, request)) return true;
+  return false;
 }
 
 /** Returns the entries as they appear in a reader's context: the same events, all superseded. */

@@ -1,21 +1,18 @@
 // The versioning errors that a user can encounter. Dispatch on `code`, never on the message.
 
 /**
- * - `VERSION_STATE`: stored or received bytes are not a valid set of versions. Has `position`.
- * - `VERSION_CONTEXT`: the given bytes or text are not a valid context. Has `position`.
+ * - `VERSION_STATE`: stored or received bytes are not a valid set of versions.
+ * - `VERSION_CONTEXT`: the given bytes or text are not a valid context.
  */
 export type VersioningErrorCode = "VERSION_STATE" | "VERSION_CONTEXT";
 
 export class VersioningError extends Error {
   readonly code: VersioningErrorCode;
-  /** The offset of the error in the input, in bytes or characters; undefined for clock drift. */
-  readonly position: number | undefined;
 
-  constructor(code: VersioningErrorCode, message: string, position?: number) {
+  constructor(code: VersioningErrorCode, message: string) {
     super(message);
     this.name = "VersioningError";
     this.code = code;
-    this.position = position;
   }
 }
 
@@ -24,7 +21,7 @@ export function stateError(position: number, problem: string): VersioningError {
   const message =
     `invalid version set at byte ${position}: ${problem}; read the key from another replica, ` +
     "and check the keyspace's conflict policy";
-  return new VersioningError("VERSION_STATE", message, position);
+  return new VersioningError("VERSION_STATE", message);
 }
 
 /** Creates the error for a context that was not returned by a read. */
@@ -32,5 +29,5 @@ export function contextError(position: number, problem: string): VersioningError
   const message =
     `invalid context at position ${position}: ${problem}; read the key again, and pass the ` +
     "context from that response unchanged";
-  return new VersioningError("VERSION_CONTEXT", message, position);
+  return new VersioningError("VERSION_CONTEXT", message);
 }

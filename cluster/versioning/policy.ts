@@ -21,22 +21,17 @@ import { isEncodedSetDominated } from "./dominance.ts";
 import {
   type Actor,
   compareActors,
-  compareSets,
   countLiveVersions,
-  type Dot,
   DvvEntry,
   type DvvSet,
   EMPTY_SET,
   event,
-  findRequest,
   getActorCounter,
+  hasRequest,
   isLive,
-  isSameRequest,
   last,
   listSiblings,
   lww,
-  newWithContext,
-  type Order,
   type RequestId,
   sync,
   syncRequests,
@@ -46,7 +41,6 @@ import {
 } from "./dvv-set.ts";
 import { compareTimes, HybridClock, MAX_DRIFT_MS } from "./hybrid-clock.ts";
 import { dropSettledIds, type SelectUnsettled } from "./retained-ids.ts";
-import { compareClocks } from "./vector-clock.ts";
 
 export type PolicyName = "dvv" | "vector-clock" | "lww";
 
@@ -81,16 +75,9 @@ export interface PolicyWrite {
   readonly selectUnsettled?: SelectUnsettled;
 }
 
-/** The result of `update`. `siblings` is the key's current number of siblings. */
 type UpdateResult =
-  | {
-      readonly outcome: "written" | "duplicate";
-      readonly set: DvvSet;
-      /** The event of the request. */
-      readonly dot: Dot;
-      readonly siblings: number;
-    }
-  | { readonly outcome: "refused"; readonly siblings: number; readonly siblingsMax: number };
+  | { readonly outcome: "written" | "duplicate"; readonly set: DvvSet }
+  | { readonly outcome: "refused" };
 
 export interface SiblingsAndContext {
   /** One version per request, tombstones included; empty when nothing was ever written. */
@@ -114,20 +101,10 @@ export interface ConflictPolicy {
    */
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean;
   read(set: DvvSet): SiblingsAndContext;
-  /** Returns `before` if `b` has seen everything that `a` has, and more. */
-  compare(a: DvvSet, b: DvvSet): Order;
-  /** Returns whether both sets have seen the same events, and the same events are live in both. */
-  isEqual(a: DvvSet, b: DvvSet): boolean;
-  siblingCount(set: DvvSet): number;
   /** Called with a set from another node before it is merged. */
   admit(set: DvvSet, nowWallMs: number): void;
   /** Returns the set that a replica stores for a merged one; nearly always the same object. */
   resolve(set: DvvSet, createActor: () => Actor): DvvSet;
-  /**
-   * The number of values that this node dropped although the writer of the winning value had not
-   * seen them; always 0 except for `lww`.
-   */
-  readonly lostUpdates: number;
 }
 
 const SIBLINGS_MAX = 100;
@@ -154,7 +131,6 @@ const NONE: readonly never[] = [];
 abstract class SiblingPolicy implements ConflictPolicy {
   abstract readonly name: PolicyName;
   protected abstract readonly tag: PolicyTag;
-  readonly lostUpdates = 0;
   readonly #siblingsMax: number;
   readonly #requestMemory: number;
 
@@ -184,18 +160,14 @@ abstract class SiblingPolicy implements ConflictPolicy {
 
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult {
     const set = stored ?? EMPTY_SET;
-    const known = findRequest(set.entries, write.request);
-    if (known !== undefined) {
-      return { outcome: "duplicate", set, dot: known, siblings: this.siblingCount(set) };
-    }
+    if (hasRequest(set, write.request)) return { outcome: "duplicate", set };
     const remaining = this.discard(set.entries, write.context?.entries ?? NONE);
     const entries = event(remaining, write.actor, createVersion(write));
-    const siblings = listSiblings({ entries, anonymous: NONE });
+    const siblings = listSiblings({ entries });
     if (siblings.length > 1 && this.#growsBeyondLimits(listSiblings(set), siblings)) {
-      const siblingsMax = this.#siblingsMax;
-      return { outcome: "refused", siblings: this.siblingCount(set), siblingsMax };
+      return { outcome: "refused" };
     }
-    return finishWrite(entries, write, this.#requestMemory, siblings.length);
+    return finishWrite(entries, write, this.#requestMemory);
   }
 
   /** Implements R3. */
@@ -207,7 +179,7 @@ abstract class SiblingPolicy implements ConflictPolicy {
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    return { entries: syncRequests(a.entries, b.entries), anonymous: NONE };
+    return { entries: syncRequests(a.entries, b.entries) };
   }
 
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean {
@@ -216,18 +188,6 @@ abstract class SiblingPolicy implements ConflictPolicy {
 
   read(set: DvvSet): SiblingsAndContext {
     return { siblings: listSiblings(set), context: computeContext(set) };
-  }
-
-  compare(a: DvvSet, b: DvvSet): Order {
-    return compareSets(a, b);
-  }
-
-  isEqual(a: DvvSet, b: DvvSet): boolean {
-    return compareSets(a, b) === "equal";
-  }
-
-  siblingCount(set: DvvSet): number {
-    return listSiblings(set).length;
   }
 
   admit(_set: DvvSet, _nowWallMs: number): void {}
@@ -257,8 +217,8 @@ class VectorClockPolicy extends SiblingPolicy {
     stored: readonly DvvEntry[],
     context: readonly DvvEntry[],
   ): readonly DvvEntry[] {
-    const order = compareClocks(context, stored);
-    if (order === "after" || order === "equal") return syncRequests(stored, context);
+    const hasSeenAll = stored.every((entry) => getActorCounter(context, entry) >= entry.counter);
+    if (hasSeenAll) return syncRequests(stored, context);
     // The writer has not seen everything, so every sibling stays. Events that only the writer has
     // seen are added only for actors without a live sibling: for the other actors, advancing the
     // counter past a sibling would require distinguishing the sibling from the events in between.
@@ -281,11 +241,9 @@ function finishWrite(
   written: readonly DvvEntry[],
   { actor, selectUnsettled }: PolicyWrite,
   requestMemory: number,
-  siblings: number,
 ): UpdateResult {
   const entries = dropSettledIds(written, actor, requestMemory, selectUnsettled);
-  const dot = { node: actor.node, epoch: actor.epoch, counter: getActorCounter(entries, actor) };
-  return { outcome: "written", set: { entries, anonymous: NONE }, dot, siblings };
+  return { outcome: "written", set: { entries } };
 }
 
 /** Creates the version that a write stores. */
@@ -313,7 +271,7 @@ const WALL_COUNTER_MIN = 2 ** 32;
 
 /**
  * Last write wins, by hybrid timestamps: one version survives, and the writers of the other
- * versions are not notified. The version vector is kept only to count lost updates.
+ * versions are not notified. The version vector tells which replica lacks a write.
  *
  * Order of versions: timestamp, then actor, then a hash of the value, then its bytes. This order is
  * total, so every replica keeps the same version.
@@ -341,7 +299,6 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   readonly #requestMemory: number;
   readonly #isWallClock: boolean;
   readonly #readWallMs: PolicyOptions["readWallMs"];
-  #lostUpdates = 0;
 
   constructor(options: PolicyOptions) {
     this.#clock = new HybridClock(options.maxDriftMs ?? MAX_DRIFT_MS);
@@ -349,10 +306,6 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     this.#isWallClock = options.isWallClock === true;
     this.#readWallMs = options.readWallMs;
     assert(this.#requestMemory >= 0, "requestMemory is at least 0");
-  }
-
-  get lostUpdates(): number {
-    return this.#lostUpdates;
   }
 
   decode(bytes: Uint8Array): DvvSet {
@@ -365,8 +318,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult {
     const set = stored ?? EMPTY_SET;
-    const known = findRequest(set.entries, write.request);
-    if (known !== undefined) return { outcome: "duplicate", set, dot: known, siblings: 1 };
+    if (hasRequest(set, write.request)) return { outcome: "duplicate", set };
     const { context, actor } = write;
     const current = findLiveVersion(set);
     const version = this.#stamp(current, write);
@@ -376,9 +328,8 @@ class LastWriteWinsPolicy implements ConflictPolicy {
         compareTimes(current.timeMs, current.timeCounter, version.timeMs, version.timeCounter) < 0,
       "I2: a new version is newer than the stored one",
     );
-    const written = newWithContext(context?.entries ?? NONE, version);
-    const { entries } = this.#reduce(update(written, set, actor));
-    return finishWrite(entries, write, this.#requestMemory, 1);
+    const { entries } = keepNewest(update(context?.entries ?? NONE, version, set, actor));
+    return finishWrite(entries, write, this.#requestMemory);
   }
 
   /** Creates the version of a write, with a timestamp above all that it follows (I2). */
@@ -406,7 +357,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
     const merged = sync(a, b);
-    return this.#keepLaterWrite(merged) ?? this.#reduce(merged);
+    return this.#keepLaterWrite(merged) ?? keepNewest(merged);
   }
 
   /** Returns the set with two live versions, if a later write would lose to a future version. */
@@ -427,7 +378,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     if (latest === newest) return undefined;
     const keep = (slot: Version) => (slot === newest || slot === latest ? slot : slot.superseded());
     const entries = set.entries.map((it) => new DvvEntry(it, it.counter, it.slots.map(keep)));
-    return { entries, anonymous: NONE };
+    return { entries };
   }
 
   resolve(set: DvvSet, createActor: () => Actor): DvvSet {
@@ -437,8 +388,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     const trueMs = timeCounter < WALL_COUNTER_MIN ? timeMs : timeCounter;
     const counter = Math.max(context.timeCounter + 1, trueMs);
     const again = new Version(client, number, state, bytes, start, end, context.timeMs, counter);
-    const written = newWithContext(context.entries, again);
-    return update(written, set, createActor());
+    return update(context.entries, again, set, createActor());
   }
 
   /**
@@ -449,19 +399,6 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return false;
   }
 
-  /** Reduces the set to its newest version, and counts the dropped versions as lost updates. */
-  #reduce(set: DvvSet): DvvSet {
-    if (countLiveVersions(set) <= 1) return set;
-    const reduced = lww(isNotNewer, set);
-    const winner = findLiveVersion(reduced)!;
-    for (const { slots } of set.entries) {
-      for (const slot of slots) {
-        if (isLive(slot) && !isSameRequest(slot, winner)) this.#lostUpdates++;
-      }
-    }
-    return reduced;
-  }
-
   read(set: DvvSet): SiblingsAndContext {
     const siblings = listSiblings(set);
     // Of two live versions, the one with the lower timestamp is the later write.
@@ -469,22 +406,14 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return { siblings, context: computeContext(set) };
   }
 
-  compare(a: DvvSet, b: DvvSet): Order {
-    return compareSets(a, b);
-  }
-
-  isEqual(a: DvvSet, b: DvvSet): boolean {
-    return compareSets(a, b) === "equal";
-  }
-
-  siblingCount(set: DvvSet): number {
-    return countLiveVersions(set);
-  }
-
   admit(set: DvvSet, nowWallMs: number): void {
     const newest = findLiveVersion(set);
     if (newest !== undefined) this.#receive(newest, nowWallMs);
   }
+}
+
+function keepNewest(set: DvvSet): DvvSet {
+  return countLiveVersions(set) <= 1 ? set : lww(isNotNewer, set);
 }
 
 type Timestamp = Pick<Version, "timeMs" | "timeCounter">;
@@ -501,15 +430,10 @@ function findLiveVersion(set: DvvSet): Version | undefined {
   return undefined;
 }
 
-function isNotNewer(
-  a: Version,
-  aActor: Actor | undefined,
-  b: Version,
-  bActor: Actor | undefined,
-): boolean {
+function isNotNewer(a: Version, aActor: Actor, b: Version, bActor: Actor): boolean {
   const byTime = compareTimes(a.timeMs, a.timeCounter, b.timeMs, b.timeCounter);
   if (byTime !== 0) return byTime < 0;
-  const byActor = compareActors(aActor!, bActor!);
+  const byActor = compareActors(aActor, bActor);
   if (byActor !== 0) return byActor < 0;
   return compareValues(a, b) <= 0;
 }

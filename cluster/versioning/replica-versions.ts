@@ -25,7 +25,7 @@ import assert from "node:assert";
 import type { NodeId, NodeProbes } from "../runtime.ts";
 import { ByteReader, ByteWriter, NODE_NAME } from "../wire/bytes.ts";
 import type { ActorEpochs } from "./actor-epochs.ts";
-import { type Actor, type Dot, type DvvSet, getActorCounter } from "./dvv-set.ts";
+import { type Actor, compareSets, type DvvSet, getActorCounter } from "./dvv-set.ts";
 import { stateError } from "./errors.ts";
 import type { ConflictPolicy, PolicyWrite, SiblingsAndContext } from "./policy.ts";
 
@@ -60,11 +60,9 @@ export type CoordinateResult =
       readonly record: Uint8Array;
       /** The versions to send to the other replicas. */
       readonly versions: Uint8Array;
-      readonly dot: Dot;
-      readonly siblings: number;
       readonly usedNewEpoch: boolean;
     }
-  | { readonly outcome: "refused"; readonly siblings: number; readonly siblingsMax: number };
+  | { readonly outcome: "refused" };
 
 interface ApplyResult {
   readonly record: Uint8Array;
@@ -109,18 +107,17 @@ export class ReplicaVersions {
     const actor = { node: this.#node, epoch };
     const result = this.#policy.update(current?.set, { ...write, actor });
     if (result.outcome === "refused") return result;
-    const { outcome, dot, siblings } = result;
+    const { outcome } = result;
     if (outcome === "duplicate") {
       const versions = stored!.subarray(findSetStart(stored!));
-      return { outcome, record: stored!, versions, dot, siblings, usedNewEpoch: false };
+      return { outcome, record: stored!, versions, usedNewEpoch: false };
     }
     const versions = this.#policy.encode(result.set);
     return {
       outcome,
       record: encodeRecord(this.#usesEpochs ? epoch : NO_EPOCH, versions),
       versions,
-      dot,
-      siblings,
+
       usedNewEpoch: ownEpoch === undefined,
     };
   }
@@ -152,7 +149,7 @@ export class ReplicaVersions {
       this.#policy.merge(current.set, received),
       this.#createActor,
     );
-    const isChanged = hadLostEvents || !this.#policy.isEqual(merged, current.set);
+    const isChanged = hadLostEvents || compareSets(merged, current.set) !== "equal";
     if (!isChanged) return { record: stored, isChanged, hadLostEvents };
     const ownEpoch = hadLostEvents ? NO_EPOCH : current.own;
     const equalsIncoming = merged.entries === received.entries;

@@ -15,7 +15,7 @@ import { positionOf } from "../../ring/position.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
-import type { DvvSet } from "../../versioning/dvv-set.ts";
+import { compareSets, type DvvSet } from "../../versioning/dvv-set.ts";
 import { type ConflictPolicy, createPolicy, type PolicyName } from "../../versioning/policy.ts";
 import type { World } from "../world/world.ts";
 import type { HintLedger } from "./hint-ledger.ts";
@@ -116,7 +116,7 @@ export class CatchUp {
   async #hasVersions({ node, key, set }: ExpectedVersions): Promise<boolean> {
     const stored = await this.#readVersions(node, key);
     if (stored === undefined) return false;
-    const order = this.#policy.compare(set, stored);
+    const order = compareSets(set, stored);
     return order === "before" || order === "equal";
   }
 

@@ -14,6 +14,7 @@ import type { HintCounters, HintOutcome } from "../../replication/backlog.ts";
 import type { Hint } from "../../replication/hint-entry.ts";
 import type { HintObserver } from "../../replication/hint-store.ts";
 import type { NodeId } from "../../runtime.ts";
+import { compareSets } from "../../versioning/dvv-set.ts";
 import type { ConflictPolicy } from "../../versioning/policy.ts";
 
 /** Returns a node's versions of a hint's key, or undefined if it has none. */
@@ -151,7 +152,7 @@ export class HintLedger implements HintObserver {
       const holders = end === "delivered" && owners.includes(target) ? [target] : others;
       const orders = holders.filter(hasIntactDisk).map(async (node) => {
         const held = await this.#readVersions(node, hint, false);
-        return held && policy.compare(policy.decode(set), policy.decode(held));
+        return held && compareSets(policy.decode(set), policy.decode(held));
       });
       const isReplicated = (await Promise.all(orders)).every(
         (order) => order === "before" || order === "equal",

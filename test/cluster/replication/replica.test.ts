@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { WatchedEngine } from "../../../cluster/repair/store-keeper.ts";
 import { Replica } from "../../../cluster/replication/replica.ts";
 import { ActorEpochs } from "../../../cluster/versioning/actor-epochs.ts";
+import { decodeSet, PolicyTag } from "../../../cluster/versioning/codec.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { ReplicaVersions } from "../../../cluster/versioning/replica-versions.ts";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
@@ -58,7 +59,8 @@ test("drop removes a key only if the callback confirms it", async () => {
   expect(seen[1]).toEqual(seen[0]);
   expect(await replica.read(key)).toBe(undefined);
   const again = await replica.coordinate(key, { ...write, request: { client: 1, number: 2 } });
-  const getEpoch = (result: typeof first) => result.outcome === "written" && result.dot.epoch;
+  const getEpoch = (result: typeof first) =>
+    result.outcome === "written" && decodeSet(result.versions, PolicyTag.dvv).entries[0]!.epoch;
   expect(getEpoch(again)).toBeGreaterThan(getEpoch(first) as number);
   await engine.close();
 });

@@ -59,7 +59,7 @@ const entry = fc
 
 const set: fc.Arbitrary<DvvSet> = fc
   .uniqueArray(entry, { maxLength: 5, comparator: (a, b) => compareActors(a, b) === 0 })
-  .map((entries) => ({ entries: entries.sort(compareActors), anonymous: [] }));
+  .map((entries) => ({ entries: entries.sort(compareActors) }));
 
 const context: fc.Arbitrary<Context> = fc
   .record({ set, timeMs: number, timeCounter: number })
@@ -167,7 +167,7 @@ describe("the encoding of a version set", () => {
       new Version(7, 12, VersionState.value, hi),
       new Version(7, 11, VersionState.superseded),
     ];
-    const example = { entries: [new DvvEntry({ node: "a", epoch: 2 }, 5, slots)], anonymous: [] };
+    const example = { entries: [new DvvEntry({ node: "a", epoch: 2 }, 5, slots)] };
     expect(Buffer.from(encodeSet(example, PolicyTag.dvv)).toString("hex")).toBe(
       "01010161020502" + "01070c026869" + "00070b",
     );
@@ -189,7 +189,6 @@ describe("the encoding of a version set", () => {
       const slots = [new Version(1, 1, VersionState.value, new Uint8Array(length).fill(length))];
       const original = {
         entries: [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)],
-        anonymous: [],
       };
       return encodeSet(original, PolicyTag.dvv);
     });

@@ -2,6 +2,7 @@
 // second set, byte for byte. The tests check this on random histories.
 
 import { expect, it } from "vitest";
+import { compareSets } from "../../../cluster/versioning/dvv-set.ts";
 import { type ConflictPolicy, createPolicy } from "../../../cluster/versioning/policy.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
@@ -11,7 +12,7 @@ const REPLICAS = 3;
 
 /** Returns every encoded state of replicas that write, retry each other's requests, and merge. */
 function createRandomStates(policy: ConflictPolicy, random: Random): Uint8Array[] {
-  const empty = { entries: [], anonymous: [] };
+  const empty = { entries: [] };
   const replicas = Array.from({ length: REPLICAS }, () => policy.decode(policy.encode(empty)));
   const states: Uint8Array[] = [];
   const steps = 2 + random.nextBelow(12);
@@ -49,7 +50,7 @@ it.each(["dvv", "vector-clock"] as const)("%s: merging a dominated set changes n
       const after = policy.decode(b!);
       const merged = policy.merge(before, after);
       const isDominated =
-        Buffer.compare(policy.encode(merged), b!) === 0 && !policy.isEqual(merged, before);
+        Buffer.compare(policy.encode(merged), b!) === 0 && compareSets(merged, before) !== "equal";
       const isDetected = policy.isPast(a!, 0, b!, 0);
       if (isDetected && !isDominated)
         expect.fail(`seed ${seed}, pair ${pair}: isPast is true, but the set is not dominated`);

@@ -1,6 +1,6 @@
 // The test vectors of the reference implementation of dotted version vector sets
 // (ricardobcl/Dotted-Version-Vectors, dvvset.erl), with its variable names. A set is written as its
-// entries, each [actor, counter, values], followed by its anonymous values (see notation.ts).
+// entries, each [actor, counter, values] (see notation.ts).
 
 import { describe, expect, it } from "vitest";
 import {
@@ -16,14 +16,7 @@ import {
   sync,
   update,
 } from "../../../cluster/versioning/dvv-set.ts";
-import {
-  actor,
-  createClientWrite,
-  decodeVersionText,
-  set,
-  toSetNotation,
-  version,
-} from "./notation.ts";
+import { actor, decodeVersionText, set, toSetNotation, version } from "./notation.ts";
 
 /** Returns the vector clock of a set, without its values. */
 const join = ({ entries }: DvvSet) =>
@@ -35,28 +28,17 @@ const bySecondField: LessOrEqual = (a, _aBy, b) =>
   parseSecondField(decodeVersionText(a)) <= parseSecondField(decodeVersionText(b));
 const parseSecondField = (text: string) => Number(text.split(",")[1]);
 
-/** Calls `update` for a server that has no set stored yet. */
-function updateEmpty(dvvSet: DvvSet, name: string): DvvSet {
-  return update(dvvSet, EMPTY_SET, actor(name));
-}
-
-const X = set(
-  [
-    ["a", 4, ["5", "2"]],
-    ["b", 1, []],
-    ["c", 1, ["3"]],
-  ],
-  [],
-);
-const Y: DvvSet = { entries: X.entries, anonymous: [version("10"), version("0")] };
+const X = set([
+  ["a", 4, ["5", "2"]],
+  ["b", 1, []],
+  ["c", 1, ["3"]],
+]);
 
 describe("dotted version vector sets", () => {
   it("updates advance the version vector of a set", () => {
-    const A = createClientWrite([], "v1");
-    const A1 = updateEmpty(A, "a");
-    const B1 = update(createClientWrite(join(A1), "v2"), A1, actor("b"));
+    const A1 = update([], version("v1"), EMPTY_SET, actor("a"));
+    const B1 = update(join(A1), version("v2"), A1, actor("b"));
     const toClock = (dvvSet: DvvSet) => join(dvvSet).map(({ node, counter }) => [node, counter]);
-    expect(toClock(A)).toEqual([]);
     expect(toClock(A1)).toEqual([["a", 1]]);
     expect(toClock(B1)).toEqual([
       ["a", 1],
@@ -65,39 +47,33 @@ describe("dotted version vector sets", () => {
   });
 
   it("update replaces the values that the context covers, and keeps the others", () => {
-    const A0 = updateEmpty(createClientWrite([], "v1"), "a");
-    const A1 = update(createClientWrite(join(A0), "v2"), A0, actor("a"));
-    const A2 = update(createClientWrite(join(A1), "v3"), A1, actor("b"));
-    const A3 = update(createClientWrite(join(A0), "v4"), A1, actor("b"));
-    const A4 = update(createClientWrite(join(A0), "v5"), A1, actor("a"));
-    expect(toSetNotation(A0)).toEqual([[["a", 1, ["v1"]]], []]);
-    expect(toSetNotation(A1)).toEqual([[["a", 2, ["v2"]]], []]);
+    const A0 = update([], version("v1"), EMPTY_SET, actor("a"));
+    const A1 = update(join(A0), version("v2"), A0, actor("a"));
+    const A2 = update(join(A1), version("v3"), A1, actor("b"));
+    const A3 = update(join(A0), version("v4"), A1, actor("b"));
+    const A4 = update(join(A0), version("v5"), A1, actor("a"));
+    expect(toSetNotation(A0)).toEqual([["a", 1, ["v1"]]]);
+    expect(toSetNotation(A1)).toEqual([["a", 2, ["v2"]]]);
     expect(toSetNotation(A2)).toEqual([
-      [
-        ["a", 2, []],
-        ["b", 1, ["v3"]],
-      ],
-      [],
+      ["a", 2, []],
+      ["b", 1, ["v3"]],
     ]);
     expect(toSetNotation(A3)).toEqual([
-      [
-        ["a", 2, ["v2"]],
-        ["b", 1, ["v4"]],
-      ],
-      [],
+      ["a", 2, ["v2"]],
+      ["b", 1, ["v4"]],
     ]);
-    expect(toSetNotation(A4)).toEqual([[["a", 3, ["v5", "v2"]]], []]);
+    expect(toSetNotation(A4)).toEqual([["a", 3, ["v5", "v2"]]]);
   });
 
   it("sync merges two sets to the same result in either order", () => {
     const expectSync = (a: DvvSet, b: DvvSet, expected: unknown) => {
-      expect(toSetNotation(sync(a, b))).toEqual([expected, []]);
-      expect(toSetNotation(sync(b, a))).toEqual([expected, []]);
+      expect(toSetNotation(sync(a, b))).toEqual(expected);
+      expect(toSetNotation(sync(b, a))).toEqual(expected);
     };
     const A = set([["a", 1, ["v1"]]]);
     const A1 = set([["a", 2, ["v2"]]]);
-    const A3 = updateEmpty(createClientWrite(join(A1), "v3"), "b");
-    const A4 = updateEmpty(createClientWrite(join(A1), "v3"), "c");
+    const A3 = update(join(A1), version("v3"), EMPTY_SET, actor("b"));
+    const A4 = update(join(A1), version("v3"), EMPTY_SET, actor("c"));
     const older: LessOrEqual = (a, _aBy, b) => decodeVersionText(a) > decodeVersionText(b);
     expectSync(set([["a", 1, []]]), set([["a", 2, ["v2", "v1"]]]), [["a", 2, ["v2"]]]);
     expectSync(A4, A3, [
@@ -117,18 +93,18 @@ describe("dotted version vector sets", () => {
   });
 
   it("update keeps a concurrent value of the same actor as a sibling", () => {
-    const A0 = updateEmpty(createClientWrite([], "v1"), "a");
-    const A1 = update(createClientWrite([], "v2"), A0, actor("a"));
-    const A2 = update(createClientWrite(set([["a", 1, []]]).entries, "v3"), A1, actor("a"));
-    expect(toSetNotation(A0)).toEqual([[["a", 1, ["v1"]]], []]);
-    expect(toSetNotation(A1)).toEqual([[["a", 2, ["v2", "v1"]]], []]);
-    expect(toSetNotation(A2)).toEqual([[["a", 3, ["v3", "v2"]]], []]);
+    const A0 = update([], version("v1"), EMPTY_SET, actor("a"));
+    const A1 = update([], version("v2"), A0, actor("a"));
+    const A2 = update(set([["a", 1, []]]).entries, version("v3"), A1, actor("a"));
+    expect(toSetNotation(A0)).toEqual([["a", 1, ["v1"]]]);
+    expect(toSetNotation(A1)).toEqual([["a", 2, ["v2", "v1"]]]);
+    expect(toSetNotation(A2)).toEqual([["a", 3, ["v3", "v2"]]]);
   });
 
   it("event increments the actor's counter and adds the value", () => {
     const A = set([["a", 1, ["v1"]]]).entries;
     const withEvent = (name: string) =>
-      toSetNotation({ entries: event(A, actor(name), version("v2")), anonymous: [] })[0];
+      toSetNotation({ entries: event(A, actor(name), version("v2")) });
     expect(withEvent("a")).toEqual([["a", 2, ["v2", "v1"]]]);
     expect(withEvent("b")).toEqual([
       ["a", 1, ["v1"]],
@@ -137,63 +113,39 @@ describe("dotted version vector sets", () => {
   });
 
   it("last returns the winning value, and lww keeps only that value", () => {
-    const Z = set(
-      [
-        ["a", 4, ["5", "2"]],
-        ["b", 1, ["1"]],
-      ],
-      ["3"],
-    );
+    const Z = set([
+      ["a", 4, ["5", "2"]],
+      ["b", 1, ["1"]],
+    ]);
     expect(decodeVersionText(last(byNumber, X)!)).toBe("5");
-    expect(decodeVersionText(last(byNumber, Y)!)).toBe("10");
     expect(last(byNumber, EMPTY_SET)).toBe(undefined);
     expect(toSetNotation(lww(byNumber, X))).toEqual([
-      [
-        ["a", 4, ["5"]],
-        ["b", 1, []],
-        ["c", 1, []],
-      ],
-      [],
-    ]);
-    expect(toSetNotation(lww(byNumber, Y))).toEqual([
-      [
-        ["a", 4, []],
-        ["b", 1, []],
-        ["c", 1, []],
-      ],
-      ["10"],
+      ["a", 4, ["5"]],
+      ["b", 1, []],
+      ["c", 1, []],
     ]);
     expect(toSetNotation(lww(byNumber, Z))).toEqual([
-      [
-        ["a", 4, ["5"]],
-        ["b", 1, []],
-      ],
-      [],
+      ["a", 4, ["5"]],
+      ["b", 1, []],
     ]);
-    const A = set(
-      [
-        ["a", 4, ["5,1002345", "7,1002340"]],
-        ["b", 1, ["4,1001340"]],
-      ],
-      ["2,1001140"],
-    );
+    const A = set([
+      ["a", 4, ["5,1002345", "7,1002340"]],
+      ["b", 1, ["4,1001340"]],
+    ]);
     expect(toSetNotation(lww(bySecondField, A))).toEqual([
-      [
-        ["a", 4, ["5,1002345"]],
-        ["b", 1, []],
-      ],
-      [],
+      ["a", 4, ["5,1002345"]],
+      ["b", 1, []],
     ]);
   });
 
   it("compareSets orders a set before another only if it is strictly older", () => {
     // The first actor in the vectors is the list [a], which Erlang sorts after all atoms.
-    const A = updateEmpty(createClientWrite([], "v1"), "~a");
-    const B = updateEmpty(createClientWrite(join(A), "v2"), "a");
-    const B2 = updateEmpty(createClientWrite(join(A), "v2"), "b");
-    const B3 = updateEmpty(createClientWrite(join(A), "v2"), "z");
-    const C = update(createClientWrite(join(B), "v3"), A, actor("c"));
-    const D = update(createClientWrite(join(C), "v4"), B2, actor("d"));
+    const A = update([], version("v1"), EMPTY_SET, actor("~a"));
+    const B = update(join(A), version("v2"), EMPTY_SET, actor("a"));
+    const B2 = update(join(A), version("v2"), EMPTY_SET, actor("b"));
+    const B3 = update(join(A), version("v2"), EMPTY_SET, actor("z"));
+    const C = update(join(B), version("v3"), A, actor("c"));
+    const D = update(join(C), version("v4"), B2, actor("d"));
     const sets = { A, B, B2, B3, C, D } as const;
     type Name = keyof typeof sets;
     const isBefore = (names: string) => {
@@ -210,39 +162,29 @@ describe("dotted version vector sets", () => {
   });
 
   it("equality ignores the values, and the size counts the live versions", () => {
-    const A = set(
-      [
-        ["a", 4, ["v5", "v0"]],
-        ["b", 0, []],
-        ["c", 1, ["v3"]],
-      ],
-      ["v0"],
-    );
+    const A = set([
+      ["a", 4, ["v5", "v0"]],
+      ["b", 0, []],
+      ["c", 1, ["v3"]],
+    ]);
     const B = set([
       ["a", 4, ["v555", "v0"]],
       ["b", 0, []],
       ["c", 1, ["v3"]],
     ]);
-    const C = set(
-      [
-        ["a", 4, ["v5", "v0"]],
-        ["b", 0, []],
-      ],
-      ["v6", "v1"],
-    );
+    const C = set([
+      ["a", 4, ["v5", "v0"]],
+      ["b", 0, []],
+    ]);
     expect(compareSets(A, B)).toBe("equal");
     expect(compareSets(B, A)).toBe("equal");
     expect(compareSets(A, C)).not.toBe("equal");
     expect(compareSets(B, C)).not.toBe("equal");
-    expect(countLiveVersions(createClientWrite([], "v1"))).toBe(1);
-    const D = set(
-      [
-        ["a", 4, ["v5", "v0"]],
-        ["b", 0, []],
-        ["c", 1, ["v3"]],
-      ],
-      ["v4", "v1"],
-    );
-    expect(countLiveVersions(D)).toBe(5);
+    const D = set([
+      ["a", 4, ["v5", "v0"]],
+      ["b", 0, []],
+      ["c", 1, ["v3"]],
+    ]);
+    expect(countLiveVersions(D)).toBe(3);
   });
 });

@@ -47,7 +47,7 @@ function createRandomSet(policy: ConflictPolicy, random: Random): Uint8Array {
 describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
   it("the fast path returns the same value and context as the general path", () => {
     const policy = createPolicy(name);
-    empty = policy.encode({ entries: [], anonymous: [] });
+    empty = policy.encode({ entries: [] });
     let fastPathCount = 0;
     for (let seed = 1; seed <= SETS; seed++) {
       const set = createRandomSet(policy, new Random(seed));
@@ -76,7 +76,7 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
 
   it("the fast path never accepts bytes that the general path rejects", () => {
     const policy = createPolicy(name);
-    empty = policy.encode({ entries: [], anonymous: [] });
+    empty = policy.encode({ entries: [] });
     const set = createRandomSet(policy, new Random(4));
     for (let at = 0; at < set.length; at++) {
       for (let bit = 0; bit < 8; bit++) {
@@ -93,7 +93,7 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
 
 test("corrupted versions are rejected, or read as the general path reads them", () => {
   const policy = createPolicy("dvv");
-  empty = policy.encode({ entries: [], anonymous: [] });
+  empty = policy.encode({ entries: [] });
   fuzz({
     samples: Array.from({ length: 40 }, (_, seed) =>
       createRandomSet(policy, new Random(seed)).slice(),

@@ -1,34 +1,30 @@
-// Tests which version wins under last-write-wins, and which overwrites count as lost updates. In a
-// put, `by` is the coordinating node and `number` is the client's request number.
+// Tests which version wins under last-write-wins. In a put, `by` is the coordinating node and
+// `number` is the client's request number.
 
 import { describe, expect, it } from "vitest";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { put, readSiblingTexts } from "./writes.ts";
 
 describe("the last-write-wins policy", () => {
-  it("counts a lost update once, and only if the winner had not seen the version", () => {
+  it("keeps the latest write, whether or not its writer had seen the earlier ones", () => {
     const policy = createPolicy("lww");
     const first = put(policy, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 10 });
     const { context } = policy.read(first);
     const seen = put(policy, first, { value: "v2", context, by: "a", number: 2, nowWallMs: 20 });
     expect(policy.merge(first, seen)).toEqual(seen);
-    expect(policy.lostUpdates).toBe(0);
     const blind = put(policy, undefined, { value: "v3", by: "b", number: 3, nowWallMs: 30 });
     const merged = policy.merge(seen, blind);
     expect(readSiblingTexts(policy, merged)).toEqual(["v3"]);
-    expect(policy.lostUpdates).toBe(1);
     expect(policy.merge(merged, seen)).toEqual(merged);
-    expect(policy.lostUpdates).toBe(1);
-    put(policy, merged, { value: "v4", by: "b", number: 4, nowWallMs: 40 });
-    expect(policy.lostUpdates).toBe(2);
+    const latest = put(policy, merged, { value: "v4", by: "b", number: 4, nowWallMs: 40 });
+    expect(readSiblingTexts(policy, latest)).toEqual(["v4"]);
   });
 
-  it("does not count two events of the same request as a lost update", () => {
+  it("keeps the value of two events of the same request", () => {
     const policy = createPolicy("lww");
     const atA = put(policy, undefined, { value: "v", by: "a", number: 1 });
     const atB = put(policy, undefined, { value: "v", by: "b", number: 1 });
     expect(readSiblingTexts(policy, policy.merge(atA, atB))).toEqual(["v"]);
-    expect(policy.lostUpdates).toBe(0);
   });
 
   it("orders a write after the version its writer read, even with a slow clock", () => {
@@ -38,7 +34,6 @@ describe("the last-write-wins policy", () => {
     const { context } = fast.read(first);
     const second = put(slow, undefined, { value: "v2", context, by: "b", number: 2, nowWallMs: 5 });
     expect(readSiblingTexts(fast, fast.merge(first, second))).toEqual(["v2"]);
-    expect(fast.lostUpdates).toBe(0);
   });
 
   it.each(["ab", "ba"])(
@@ -68,7 +63,6 @@ describe("the last-write-wins policy", () => {
     const first = put(fast, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 9000 });
     const second = put(slow, first, { value: "v2", by: "b", number: 2, nowWallMs: 5 });
     expect(readSiblingTexts(fast, fast.merge(first, second))).toEqual(["v2"]);
-    expect(slow.lostUpdates).toBe(1);
   });
 
   it("breaks a timestamp tie by actor, in either merge order", () => {

@@ -3,6 +3,7 @@
 
 import { describe, expect, it } from "vitest";
 import {
+  compareSets,
   type DvvSet,
   EMPTY_SET,
   type Version,
@@ -66,7 +67,6 @@ describe("sibling explosion", () => {
     const { siblings, union } = runInterleavedWriters(policy);
     expect(siblings.length).toBe(1);
     expect(union.size).toBeLessThan(99);
-    expect(policy.lostUpdates).toBeGreaterThan(0);
   });
 });
 
@@ -95,7 +95,7 @@ describe.each(POLICY_NAMES)("%s", (name) => {
     const again = policy.read(deleted).context;
     const written = put(policy, deleted, { value: "", context: again, by: "b", number: 3 });
     expect(policy.read(written).siblings.map(({ state }) => state)).toEqual([VersionState.value]);
-    expect(policy.compare(first, written)).toBe("before");
+    expect(compareSets(first, written)).toBe("before");
     expect(policy.merge(written, first)).toEqual(written);
   });
 
@@ -105,9 +105,9 @@ describe.each(POLICY_NAMES)("%s", (name) => {
     expect(put(policy, first, { value: "v1", by: "a", number: 1 })).toBe(first);
     const { context } = policy.read(first);
     const second = put(policy, first, { value: "v2", context, by: "a", number: 2 });
-    const dot = { node: "a", epoch: 1, counter: 1 };
-    const retry = { request: { client: 1, number: 1 }, actor: dot, nowWallMs: 9000 };
-    expect(policy.update(second, retry)).toMatchObject({ outcome: "duplicate", dot, set: second });
+    const actor = { node: "a", epoch: 1 };
+    const retry = { request: { client: 1, number: 1 }, actor, nowWallMs: 9000 };
+    expect(policy.update(second, retry)).toMatchObject({ outcome: "duplicate", set: second });
   });
 
   it("rejects sets encoded by the other policies", () => {
@@ -130,7 +130,7 @@ describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
     }
     const write = { request: { client: 1, number: 9 }, actor: { node: "a", epoch: 1 } };
     const refused = policy.update(here, { ...write, value: encoder.encode("x"), nowWallMs: 0 });
-    expect(refused).toEqual({ outcome: "refused", siblings: 2, siblingsMax: 2 });
+    expect(refused).toEqual({ outcome: "refused" });
     const merged = policy.merge(here, there);
     expect(readSiblingTexts(policy, merged)).toEqual(["h1", "h2", "t1", "t2"]);
     const { context } = policy.read(merged);

@@ -3,6 +3,7 @@
 
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
+import { compareSets } from "../../../cluster/versioning/dvv-set.ts";
 import { createPolicy, type PolicyName } from "../../../cluster/versioning/policy.ts";
 import { arbitraryStepLists, Execution, type Step } from "./causal-histories.ts";
 
@@ -70,7 +71,7 @@ describe.each(["dvv", "lww"] as const)("%s", (name) => {
   it("orders two sets as their causal histories are ordered", async () => {
     await fc.assert(
       fc.property(arbitraryStepLists({ retries: false }), (steps) => {
-        const { policy, sets, known } = execute(name, steps);
+        const { sets, known } = execute(name, steps);
         for (const [i, a] of sets.entries()) {
           for (const [k, b] of sets.entries()) {
             const isContained = isSubset(known[i]!, known[k]!);
@@ -82,8 +83,7 @@ describe.each(["dvv", "lww"] as const)("%s", (name) => {
               : isContaining
                 ? "after"
                 : "concurrent";
-            expect(policy.compare(a, b)).toBe(order);
-            expect(policy.isEqual(a, b)).toBe(order === "equal");
+            expect(compareSets(a, b)).toBe(order);
           }
         }
       }),

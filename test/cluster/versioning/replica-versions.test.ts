@@ -237,8 +237,9 @@ describe("ReplicaVersions", () => {
     const a = new Replica("a");
     const first = a.coordinate("v1");
     const second = a.coordinate("v2", a.context());
-    expect(first).toMatchObject({ usedNewEpoch: true, dot: { node: "a", counter: 1 } });
-    expect(second).toMatchObject({ usedNewEpoch: false, dot: { node: "a", counter: 2 } });
+    expect(first).toMatchObject({ usedNewEpoch: true });
+    expect(second).toMatchObject({ usedNewEpoch: false });
+    expect(a.context()).toMatchObject({ entries: [{ node: "a", counter: 2 }] });
   });
 
   it("does not send its local epoch to other replicas", () => {
@@ -247,10 +248,8 @@ describe("ReplicaVersions", () => {
     a.coordinate("v1");
     a.sendTo(b);
     expect(b.versions.extractVersions(b.record!)).toEqual(a.versions.extractVersions(a.record!));
-    expect(b.coordinate("v2", b.context())).toMatchObject({
-      usedNewEpoch: true,
-      dot: { node: "b" },
-    });
+    expect(b.coordinate("v2", b.context())).toMatchObject({ usedNewEpoch: true });
+    expect(b.context()).toMatchObject({ entries: [{ node: "a" }, { node: "b" }] });
   });
 
   it.each(["dvv", "vector-clock", "lww"] as const)(

@@ -19,7 +19,6 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
   it("is one sibling, in either merge order", () => {
     for (const set of [policy.merge(atA, atB), policy.merge(atB, atA)]) {
       expect(readSiblingTexts(policy, set)).toEqual(["v"]);
-      expect(policy.siblingCount(set)).toBe(1);
       expect(policy.merge(policy.merge(set, atA), atB)).toEqual(set);
     }
   });
@@ -82,7 +81,7 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
       here = put(remembering, here, { value: `v${number}`, by: "a", number });
       there = put(remembering, there, { value: `v${number}`, by: "b", number });
     }
-    expect(remembering.siblingCount(remembering.merge(here, there))).toBe(60);
+    expect(remembering.read(remembering.merge(here, there)).siblings).toHaveLength(60);
     const seen = remembering.read(here).context;
     const overwrite = put(remembering, here, { value: "r", context: seen, by: "a", number: 99 });
     expect(readSiblingTexts(remembering, remembering.merge(overwrite, there))).toEqual(["r"]);

@@ -1,6 +1,5 @@
 // One-line helpers for writing and reading through a conflict policy.
 
-import { expect } from "vitest";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import type { DvvSet } from "../../../cluster/versioning/dvv-set.ts";
 import type { ConflictPolicy } from "../../../cluster/versioning/policy.ts";
@@ -32,7 +31,6 @@ export function put(
     nowWallMs: options.nowWallMs ?? 1000,
   });
   if (result.outcome === "refused") throw new Error("refused");
-  expect(result.siblings).toBe(policy.siblingCount(result.set));
   return result.set;
 }
 

@@ -8,7 +8,12 @@ import {
   computeVersionsHash,
   isDeletedHash,
 } from "../../../../cluster/versioning/codec.ts";
-import { DvvEntry, type DvvSet, isLive } from "../../../../cluster/versioning/dvv-set.ts";
+import {
+  compareSets,
+  DvvEntry,
+  type DvvSet,
+  isLive,
+} from "../../../../cluster/versioning/dvv-set.ts";
 import {
   type ConflictPolicy,
   createPolicy,
@@ -23,7 +28,7 @@ const HASH_BOUND = 2 ** 48;
 
 /** Returns the version sets of one key on three replicas, after random writes and merges. */
 function createRandomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
-  const empty: DvvSet = { entries: [], anonymous: [] };
+  const empty: DvvSet = { entries: [] };
   const replicas: DvvSet[] = Array.from({ length: 3 }, () => empty);
   const writes = 1 + random.nextBelow(8);
   for (let number = 1; number <= writes; number++) {
@@ -58,7 +63,7 @@ describe.each(POLICIES)("%s", (name) => {
       for (let i = 0; i < sets.length; i++) {
         assert(hashes[i]! > 0 && hashes[i]! < HASH_BOUND, `seed ${seed}, set ${i}`);
         for (let k = 0; k < i; k++) {
-          const isEqual = policy.isEqual(sets[i]!, sets[k]!);
+          const isEqual = compareSets(sets[i]!, sets[k]!) === "equal";
           assert.strictEqual(hashes[i] === hashes[k], isEqual, `seed ${seed}, sets ${k} and ${i}`);
           if (isEqual) equal++;
           else different++;
@@ -95,7 +100,7 @@ describe.each(POLICIES)("%s", (name) => {
       const merged = policy.merge(a!, b!);
       const before = computeVersionsHash(KEY, policy.encode(a!));
       const after = computeVersionsHash(KEY, policy.encode(merged));
-      expect(before === after, `seed ${seed}`).toBe(policy.isEqual(merged, a!));
+      expect(before === after, `seed ${seed}`).toBe(compareSets(merged, a!) === "equal");
     }
   });
 
