@@ -19,7 +19,7 @@
 import type { RandomStream } from "../runtime.ts";
 import { type CircleConstraints, NO_NODE } from "./circle.ts";
 import type { PlacementRules, RingNode } from "./nodes.ts";
-import { placeSlots } from "./place-slots.ts";
+import { distributeByQuota, placeSlots } from "./place-slots.ts";
 import { RING_POSITIONS } from "./position.ts";
 import type { Ring } from "./ring.ts";
 import { RingError } from "./ring-error.ts";
@@ -211,20 +211,8 @@ function chooseCentres(state: SlotState, targets: Int32Array): Int32Array {
 /** Assigns the slots of a new ring to data centres (step 1 above). */
 function interleaveCentres(size: number, targets: Int32Array): Int32Array {
   const centres = new Int32Array(size);
-  const assigned = new Int32Array(targets.length);
-  for (let slot = 0; slot < size; slot++) {
-    let best = 0;
-    let bestLag = Number.NEGATIVE_INFINITY;
-    for (let centre = 0; centre < targets.length; centre++) {
-      const lag = ((slot + 1) * targets[centre]!) / size - assigned[centre]!;
-      if (assigned[centre]! < targets[centre]! && lag > bestLag) {
-        best = centre;
-        bestLag = lag;
-      }
-    }
-    assigned[best]!++;
-    centres[slot] = best;
-  }
+  const slots = Int32Array.from(centres.keys());
+  distributeByQuota(slots, [...targets.keys()], (centre) => targets[centre]!, centres);
   return centres;
 }
 

@@ -443,7 +443,7 @@ function listSlotsInFillOrder(size: number, blocks: number): Int32Array {
 }
 
 /** Gives each slot to the recipient furthest below its quota. The quotas add up to all slots. */
-function distributeByQuota(
+export function distributeByQuota(
   slots: Int32Array,
   recipients: readonly number[],
   getQuota: (recipient: number) => number,

@@ -1,19 +1,9 @@
 // Code that the two placement strategies share: grouping nodes by data centre, and counting
 // violations of the placement rules.
 
-import type { NodeId, RandomStream } from "../runtime.ts";
+import type { RandomStream } from "../runtime.ts";
 import type { PlacementRules, RingNode } from "./nodes.ts";
 import type { Ring, StrategyName } from "./ring.ts";
-
-/** One violation of the placement rules. */
-interface Violation {
-  readonly kind: "node" | "rack" | "dc";
-  readonly dc: string;
-  /** The vnode at which the violation starts, or undefined if it affects all vnodes. */
-  readonly vnode?: number;
-  /** The two nodes of a pair: the same node twice, or two nodes in one rack. */
-  readonly nodes?: readonly [NodeId, NodeId];
-}
 
 export interface Violations {
   /**
@@ -24,8 +14,6 @@ export interface Violations {
   readonly rack: number;
   /** The number of replicas for which their data centre has no node. */
   readonly dc: number;
-  /** The first violations, at most 256. */
-  readonly listed: readonly Violation[];
 }
 
 export interface Placement {
@@ -49,8 +37,6 @@ export interface RingStrategy {
   violations(ring: Ring, rules: PlacementRules): Violations;
 }
 
-const LISTED_MAX = 256;
-
 // The code below counts violations of the placement rules. Like the ring walk (preference-list.ts),
 // it considers the vnodes of one data centre at a time.
 
@@ -61,69 +47,32 @@ const LISTED_MAX = 256;
  * does not lose a copy. If every node holds every key, a violation is harmless and is not counted.
  */
 export function countWindowViolations(ring: Ring, rules: PlacementRules): Violations {
-  const counter = new ViolationCounter();
+  const counts = { ...countWalkViolations(ring, rules) };
   for (const centre of groupByDataCentre(ring.nodes, rules)) {
-    counter.addMissing(centre.name, centre.replicas - centre.members.length);
     if (centre.isFullyReplicated) continue;
-    const rackByNode = new Map(centre.members.map((node, i) => [node, centre.racks[i]!]));
-    const vnodes = [...ring.owners.keys()].filter((vnode) => rackByNode.has(ring.owners[vnode]!));
-    const reach = Math.min(Math.max(centre.nodesApart, centre.racksApart), vnodes.length);
-    for (const [i, vnode] of vnodes.entries()) {
-      const owner = ring.owners[vnode]!;
+    const { members, racks, nodesApart, racksApart } = centre;
+    const rackByNode = new Map(members.map((node, i) => [node, racks[i]!]));
+    const owners = ring.owners.filter((owner) => rackByNode.has(owner));
+    const reach = Math.min(Math.max(nodesApart, racksApart), owners.length);
+    for (const [i, owner] of owners.entries()) {
       for (let distance = 1; distance < reach; distance++) {
-        const other = ring.owners[vnodes[(i + distance) % vnodes.length]!]!;
-        const nodes = [ring.nodes[owner]!.id, ring.nodes[other]!.id] as const;
-        if (other === owner) {
-          counter.add(
-            { kind: "node", dc: centre.name, vnode, nodes },
-            centre.nodesApart - distance,
-          );
-        }
-        if (rackByNode.get(other) === rackByNode.get(owner)) {
-          counter.add(
-            { kind: "rack", dc: centre.name, vnode, nodes },
-            centre.racksApart - distance,
-          );
-        }
+        const other = owners[(i + distance) % owners.length]!;
+        const isSameRack = rackByNode.get(other) === rackByNode.get(owner);
+        if (other === owner) counts.node += 2 * Math.max(0, nodesApart - distance);
+        if (isSameRack) counts.rack += 2 * Math.max(0, racksApart - distance);
       }
     }
   }
-  return counter;
+  return counts;
 }
 
 /** Counts the violations of a plan that relies on the walk to find distinct nodes and racks. */
 export function countWalkViolations(ring: Ring, rules: PlacementRules): Violations {
-  const counter = new ViolationCounter();
-  for (const centre of groupByDataCentre(ring.nodes, rules)) {
-    counter.addMissing(centre.name, centre.replicas - centre.members.length);
+  let dc = 0;
+  for (const { replicas, members } of groupByDataCentre(ring.nodes, rules)) {
+    dc += Math.max(0, replicas - members.length);
   }
-  return counter;
-}
-
-class ViolationCounter implements Violations {
-  node = 0;
-  rack = 0;
-  dc = 0;
-  readonly listed: Violation[] = [];
-
-  /**
-   * @param windows the number of windows that contain the pair; 0 or less if it is far enough apart
-   */
-  add(violation: Violation, windows: number): void {
-    if (windows <= 0) return;
-    this[violation.kind] += 2 * windows;
-    this.#list(violation);
-  }
-
-  addMissing(dc: string, replicas: number): void {
-    if (replicas <= 0) return;
-    this.dc += replicas;
-    this.#list({ kind: "dc", dc });
-  }
-
-  #list(violation: Violation): void {
-    if (this.listed.length < LISTED_MAX) this.listed.push(violation);
-  }
+  return { node: 0, rack: 0, dc };
 }
 
 // The code below groups the nodes of a ring by data centre, with the rules that apply to each.

@@ -66,7 +66,6 @@ describe("each node's share is proportional to its capacity", () => {
     );
     expect(Math.max(...countVnodes(ring))).toBeGreaterThanOrEqual(38);
     expect(violations.node).toBeGreaterThan(0);
-    expect(violations.listed[0]).toMatchObject({ kind: "node", dc: "a" });
     // The node holds one replica of every key, less than its target of 3 * 0.6 = 1.8 replicas.
     expect(imbalance.replicas.lightest).toBeCloseTo(1 / 1.8);
     expectValidRing(ring, THREE_REPLICAS);
@@ -78,7 +77,7 @@ test("with fewer nodes than replicas, every node holds a replica of every key", 
     ...[undefined, createWeightedNodes([1, 1]), THREE_REPLICAS, fixedPartitions(16), new Random(1)],
   );
   expect(imbalance.replicas).toEqual({ heaviest: 1, lightest: 1 });
-  expect(violations).toEqual({ node: 0, rack: 0, dc: 1, listed: [{ kind: "dc", dc: "a" }] });
+  expect(violations).toEqual({ node: 0, rack: 0, dc: 1 });
 });
 
 test("the load of a failed node is spread over many fallback nodes", () => {
@@ -111,7 +110,7 @@ describe("data centres", () => {
     const { ring, violations, imbalance } = plan(
       ...[undefined, nodes, rules, fixedPartitions(1024), new Random(1)],
     );
-    expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
+    expect(violations).toEqual({ node: 0, rack: 0, dc: 0 });
     expect(imbalance.replicas.heaviest).toBeLessThan(1.05);
     expect(imbalance.replicas.lightest).toBeGreaterThan(0.95);
     expectValidRing(ring, rules);
@@ -132,7 +131,6 @@ describe("data centres", () => {
     const strategy = fixedPartitions(256);
     const first = plan(undefined, createRacks([2, 2, 2, 1]), rules, strategy, new Random(1));
     expect(first.violations.dc).toBe(3);
-    expect(first.violations.listed).toContainEqual({ kind: "dc", dc: "b" });
     const next = plan(first.ring, nodes, rules, strategy, new Random(2));
     expect(next.violations).toMatchObject({ node: 0, rack: 0, dc: 0 });
     expect(checkMovement(first.ring, next.ring, 0.02)).toEqual([]);

@@ -140,7 +140,7 @@ describe("riak_core's location tests have no violations, including at the wrap-a
       const { ring, violations } = planFresh(size, createRacks(config), n, locations);
       expect(countViolations(listRacksInRingOrder(ring), locations)).toBe(0);
       expect(countViolations(listOwners(ring), n)).toBe(0);
-      expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
+      expect(violations).toEqual({ node: 0, rack: 0, dc: 0 });
       expectBalanced(ring);
     },
   );
@@ -178,11 +178,6 @@ test("an unsolvable configuration gives a balanced ring, and reports rack violat
   expect(countViolations(listOwners(ring), 2)).toBe(0);
   expect(violations.rack).toBe(countViolations(listRacksInRingOrder(ring), 2));
   expect(violations.rack).toBeGreaterThan(0);
-  for (const { kind, vnode, nodes } of violations.listed) {
-    expect(kind).toBe("rack");
-    expect(listOwners(ring)[vnode!]).toBe(nodes![0]);
-    expect(listOwners(ring)[(vnode! + 1) % 16]).toBe(nodes![1]);
-  }
 });
 
 test("5 nodes on 16 partitions have no violation at the wrap-around", () => {

@@ -159,7 +159,7 @@ describe("many racks and data centres", () => {
     const rules = { replicas: { a: 2, b: 3 } };
     const { ring, violations } = plan(undefined, nodes, rules, randomTokens(256), new Random(1));
     expect(new Set(ring.tokens).size).toBe(5 * 256);
-    expect(violations).toEqual({ node: 0, rack: 0, dc: 2, listed: [{ kind: "dc", dc: "b" }] });
+    expect(violations).toEqual({ node: 0, rack: 0, dc: 2 });
   });
 });
 
