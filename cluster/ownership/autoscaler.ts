@@ -11,10 +11,10 @@
 
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
-import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { computeMaxReplicas } from "../keyspace.ts";
+import { repeat, SoleTask } from "../periodic.ts";
 import type { RingNode } from "../ring/nodes.ts";
 import type { NodeClock, NodeId, NodeProbes, Runtime } from "../runtime.ts";
 import { readStateFile, writeStateFile } from "../state-file.ts";
@@ -56,6 +56,12 @@ interface AutoscalerParts extends Omit<ScalerParts, "settings" | "dismiss">, Aut
   readonly watch: (work: Promise<unknown>) => void;
 }
 
+/**
+ * A dismissal is a node's promise to take over no more data, so that it can be terminated. The
+ * promise is durable, since the node may restart before it is terminated.
+ */
+const DISMISSAL_FILE = "DISMISSED";
+const DISMISSAL = "the dismissal marker";
 /** A load report expires after this many intervals. */
 const REPORT_EXPIRY_INTERVALS = 3;
 /**
@@ -68,10 +74,12 @@ export class Autoscaler {
   readonly #parts: AutoscalerParts;
   readonly #settings: Autoscale;
   readonly #rate: SlidingRate;
-  readonly #dismissal: Dismissal;
+  readonly #dismissalFile: string;
   readonly #scaler: Scaler;
   readonly #reports = new Map<NodeId, { readonly atMs: number; readonly report: LoadReport }>();
-  #isBusy = false;
+  /** Whether this node has promised to take over no more data (I1). */
+  isDismissed: boolean;
+  readonly #deciding: SoleTask;
   #cancelTimer: (() => void) | undefined;
 
   /** Throws ClusterError CLUSTER_SETTINGS, and EngineError. */
@@ -80,27 +88,22 @@ export class Autoscaler {
     const { runtime, dir, cluster, send } = parts;
     const settings = applyPlantedBugs(createAutoscale(parts.settings), runtime.probes);
     this.#settings = settings;
+    this.#deciding = new SoleTask(parts.watch);
     this.#rate = new SlidingRate(runtime.clock, settings.smoothingMs);
-    this.#dismissal = new Dismissal(runtime.files, dir);
+    this.#dismissalFile = path.join(dir, DISMISSAL_FILE);
+    this.isDismissed = readStateFile(runtime.files, this.#dismissalFile, DISMISSAL) !== undefined;
     const dismiss = (node: NodeId): void =>
       send(node, encodeLoadMessage({ kind: "dismiss", cluster }));
     this.#scaler = new Scaler({ ...parts, settings, dismiss });
   }
 
   start(): void {
-    this.#cancelTimer = this.#parts.runtime.timers.after(this.#settings.intervalMs, () => {
-      this.#tick();
-      this.start();
-    });
+    const { timers } = this.#parts.runtime;
+    this.#cancelTimer = repeat(timers, this.#settings.intervalMs, () => this.#tick());
   }
 
   stop(): void {
     this.#cancelTimer?.();
-  }
-
-  /** Whether this node has promised to take over no more data (I1). */
-  get isDismissed(): boolean {
-    return this.#dismissal.isRecorded;
   }
 
   /** Called when the ring or its step has changed. */
@@ -118,9 +121,10 @@ export class Autoscaler {
 
   #acceptDismissal(): void {
     const { runtime, node } = this.#parts;
-    if (listRingNodes(node.ownership).includes(runtime.nodeId)) return;
+    if (this.isDismissed || listRingNodes(node.ownership).includes(runtime.nodeId)) return;
     try {
-      this.#dismissal.record();
+      writeStateFile(runtime.files, this.#dismissalFile, DISMISSAL, new Uint8Array(0));
+      this.isDismissed = true;
     } catch (error) {
       // The steward will repeat the dismissal.
       if (!(error instanceof EngineError)) throw error;
@@ -166,17 +170,8 @@ export class Autoscaler {
   }
 
   #decide(): void {
-    if (this.#isBusy) return;
-    this.#isBusy = true;
-    const deciding = this.#scaler.evaluate(
-      this.#parts.node.ownership,
-      this.#collectRecentReports(),
-    );
-    this.#parts.watch(
-      deciding.finally(() => {
-        this.#isBusy = false;
-      }),
-    );
+    const { ownership } = this.#parts.node;
+    this.#deciding.runIfIdle(() => this.#scaler.evaluate(ownership, this.#collectRecentReports()));
   }
 
   #collectRecentReports(): Map<NodeId, LoadReport> {
@@ -395,34 +390,5 @@ class SlidingRate {
     while (samples.length > 2 && samples[1]!.atMs <= atMs - this.#windowMs) samples.shift();
     const first = samples[0]!;
     return atMs === first.atMs ? 0 : ((count - first.count) * 1000) / (atMs - first.atMs);
-  }
-}
-
-// A dismissal is a node's promise to take over no more data, so that it can be terminated. The
-// promise is durable, since the node may restart before it is terminated.
-
-const DISMISSAL_FILE = "DISMISSED";
-
-class Dismissal {
-  readonly #files: FileSystem;
-  readonly #file: string;
-  #isRecorded: boolean;
-
-  /** Throws EngineError. */
-  constructor(files: FileSystem, dir: string) {
-    this.#files = files;
-    this.#file = path.join(dir, DISMISSAL_FILE);
-    this.#isRecorded = readStateFile(files, this.#file, "the dismissal marker") !== undefined;
-  }
-
-  get isRecorded(): boolean {
-    return this.#isRecorded;
-  }
-
-  /** Records the dismissal durably. Throws EngineError. */
-  record(): void {
-    if (this.#isRecorded) return;
-    writeStateFile(this.#files, this.#file, "the dismissal marker", new Uint8Array(0));
-    this.#isRecorded = true;
   }
 }

@@ -16,6 +16,7 @@ import assert from "node:assert";
 import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
+import { repeat } from "../periodic.ts";
 import { RingError } from "../ring/ring-error.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Introduction } from "./admission.ts";
@@ -87,7 +88,7 @@ export class Follower {
    * EngineError, and ClusterError CLUSTER_SETTINGS if the disk belongs to another node or cluster.
    */
   start(founding: Ownership | undefined): boolean {
-    const { cluster } = this.#parts;
+    const { cluster, runtime } = this.#parts;
     const known = this.#file.read();
     if (known !== undefined && known.cluster !== cluster) {
       throw createForeignFolderError(
@@ -101,7 +102,7 @@ export class Follower {
     // Do not rewrite an ownership that is already on disk, since the disk may be full.
     if (known !== undefined) this.#activate(known);
     else if (founding !== undefined) this.#storeAndActivate(founding);
-    this.#scheduleRequest(0);
+    this.#cancelTimer = repeat(runtime.timers, REQUEST_INTERVAL_MS, () => this.#requestIfDue(), 0);
     return known !== undefined;
   }
 
@@ -245,13 +246,6 @@ export class Follower {
     // An ownership that `learn` has accepted is durable (I2).
     const whyBusy = this.#parts.whyBusy(current);
     this.#parts.send(from, { kind: "polled", epoch: current.epoch, whyBusy });
-  }
-
-  #scheduleRequest(delayMs: number): void {
-    this.#cancelTimer = this.#parts.runtime.timers.after(delayMs, () => {
-      this.#requestIfDue();
-      this.#scheduleRequest(REQUEST_INTERVAL_MS);
-    });
   }
 
   /** Queries the node that reported a newer epoch, or occasionally a random node. */

@@ -16,6 +16,7 @@
 
 import { ClusterError } from "../errors.ts";
 import type { Liveness } from "../membership/events.ts";
+import { repeat, SoleTask } from "../periodic.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Follower } from "./follower.ts";
 import {
@@ -50,18 +51,17 @@ export class Steward {
   #readyEpoch = 0;
   /** The newest value of the register, if this node's disk has no space for it. */
   #unstored: Ownership | undefined;
-  #isBusy = false;
+  readonly #advancing: SoleTask;
   #cancelTimer: (() => void) | undefined;
 
   constructor(parts: StewardParts) {
     this.#parts = parts;
+    this.#advancing = new SoleTask(parts.watch);
   }
 
   start(): void {
-    this.#cancelTimer = this.#parts.runtime.timers.after(POLL_INTERVAL_MS, () => {
-      this.#pollMembers();
-      this.start();
-    });
+    const { timers } = this.#parts.runtime;
+    this.#cancelTimer = repeat(timers, POLL_INTERVAL_MS, () => this.#pollMembers());
   }
 
   stop(): void {
@@ -134,20 +134,16 @@ export class Steward {
 
   #advanceIfReady(): void {
     const { current } = this.#parts.follower;
-    if (this.#isBusy || current === undefined || current.epoch !== this.#readyEpoch) return;
+    if (current === undefined || current.epoch !== this.#readyEpoch) return;
     // The planted bug ends a step while one member is not ready yet.
     const isBugPlanted = this.#parts.runtime.probes.isPlanted("step-before-all-know");
     const missing = listChangeMembers(current).filter((member) => !this.#ready.has(member));
     if (missing.length > (isBugPlanted ? 1 : 0)) return;
     const next = current.step === "transfer" ? switchOver(current) : completeRingChange(current);
-    this.#isBusy = true;
-    const committed = this.#commit(current, next).catch((error: unknown) => {
-      // Another steward won the race, or no majority was reached. The next poll retries.
-      if (!(error instanceof ClusterError)) throw error;
-    });
-    this.#parts.watch(
-      committed.finally(() => {
-        this.#isBusy = false;
+    this.#advancing.runIfIdle(() =>
+      this.#commit(current, next).catch((error: unknown) => {
+        // Another steward won the race, or no majority was reached. The next poll retries.
+        if (!(error instanceof ClusterError)) throw error;
       }),
     );
   }

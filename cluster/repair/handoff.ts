@@ -4,8 +4,9 @@
 // Neither stores its progress. After an interruption, both compare the replicas again to find the
 // remaining keys.
 
-import { EngineError } from "../../engines/errors.ts";
+import { ignoreEngineError } from "../../engines/errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
+import { repeat, SoleTask } from "../periodic.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { BulkProgress } from "./bulk-copy.ts";
 import type { BeforeCopy } from "./comparison.ts";
@@ -188,17 +189,19 @@ export class Handoff {
   #ownership: Ownership | undefined;
   /** The number of writes at the last check, by keyspace and partition. */
   readonly #puts = new Map<string, number>();
-  #isBusy = false;
+  readonly #handingOff: SoleTask;
   #cancelTimer: (() => void) | undefined;
 
   constructor(parts: HandoffParts) {
     this.#parts = parts;
+    this.#handingOff = new SoleTask(parts.watch);
   }
 
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#puts.clear();
-    if (this.#cancelTimer === undefined) this.#scheduleCheck();
+    const { timers } = this.#parts.runtime;
+    this.#cancelTimer ??= repeat(timers, CHECK_INTERVAL_MS, () => this.#check());
   }
 
   stop(): void {
@@ -206,27 +209,11 @@ export class Handoff {
     this.#cancelTimer?.();
   }
 
-  #scheduleCheck(): void {
-    this.#cancelTimer = this.#parts.runtime.timers.after(CHECK_INTERVAL_MS, () => {
-      this.#check();
-      this.#scheduleCheck();
-    });
-  }
-
   #check(): void {
-    if (this.#isBusy || this.#ownership?.step !== "stable") return;
-    this.#isBusy = true;
-    const failed = (error: unknown): void => {
-      // If the store cannot be read, the next check retries.
-      if (!(error instanceof EngineError)) throw error;
-    };
-    this.#parts.watch(
-      this.#handOffAll(this.#ownership)
-        .catch(failed)
-        .finally(() => {
-          this.#isBusy = false;
-        }),
-    );
+    const ownership = this.#ownership;
+    if (ownership?.step !== "stable") return;
+    // If the store cannot be read, the next check retries.
+    this.#handingOff.runIfIdle(() => this.#handOffAll(ownership).catch(ignoreEngineError));
   }
 
   async #handOffAll(ownership: Ownership): Promise<void> {

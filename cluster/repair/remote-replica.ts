@@ -141,17 +141,14 @@ interface PendingRequestsDeps {
 
 interface PendingRequest {
   readonly to: NodeId;
-  readonly payload: Uint8Array;
-  readonly settle: (reply: RepairReply | undefined) => void;
-  readonly sendDeadlineMs: number;
-  attempts: number;
-  sentBytes: number;
-  replyBytes: number;
-  cancelTimer: () => void;
+  /** Ends the request: with a reply and its encoded size, or with neither. */
+  readonly close: (reply?: RepairReply, replyBytes?: number) => void;
 }
 
-interface SendResult extends Pick<PendingRequest, "sentBytes" | "replyBytes"> {
+interface SendResult {
   readonly reply: RepairReply | undefined;
+  readonly sentBytes: number;
+  readonly replyBytes: number;
 }
 
 /** Tracks this node's pending repair requests for one keyspace. */
@@ -208,14 +205,12 @@ export class PendingRepairRequests {
   /** @param bytes the encoded size of the reply */
   receive(from: NodeId, reply: RepairReply, bytes: number): void {
     const pending = this.#pending.get(reply.number);
-    if (pending === undefined || pending.to !== from) return;
-    pending.replyBytes = bytes;
-    this.#close(reply.number, pending, reply);
+    if (pending?.to === from) pending.close(reply, bytes);
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const [number, pending] of [...this.#pending]) this.#close(number, pending, undefined);
+    for (const { close } of [...this.#pending.values()]) close();
   }
 
   #send(
@@ -224,38 +219,28 @@ export class PendingRepairRequests {
     payload: Uint8Array,
     sendDeadlineMs: number,
   ): Promise<SendResult> {
-    return new Promise((resolve) => {
-      const pending: PendingRequest = {
-        to,
-        payload,
-        sendDeadlineMs,
-        attempts: 0,
-        sentBytes: 0,
-        replyBytes: 0,
-        cancelTimer: () => {},
-        settle: (reply) => resolve({ ...pending, reply }),
-      };
-      this.#pending.set(number, pending);
-      this.#sendAttempt(number, pending);
-    });
-  }
-
-  #sendAttempt(number: number, pending: PendingRequest): void {
     const { runtime, budget, send } = this.#deps;
-    if (pending.attempts === ATTEMPTS_MAX || runtime.clock.nowMs() > pending.sendDeadlineMs) {
-      this.#close(number, pending, undefined);
-      return;
-    }
-    // The bytes of the first attempt have already been taken from the budget.
-    if (pending.attempts++ > 0) budget.charge(pending.payload.length);
-    pending.sentBytes += pending.payload.length;
-    send(pending.to, pending.payload);
-    pending.cancelTimer = runtime.timers.after(RESEND_MS, () => this.#sendAttempt(number, pending));
-  }
-
-  #close(number: number, pending: PendingRequest, reply: RepairReply | undefined): void {
-    this.#pending.delete(number);
-    pending.cancelTimer();
-    pending.settle(reply);
+    const { promise, resolve } = Promise.withResolvers<SendResult>();
+    let attempts = 0;
+    let cancelTimer: (() => void) | undefined;
+    const close = (reply?: RepairReply, replyBytes = 0): void => {
+      this.#pending.delete(number);
+      cancelTimer?.();
+      resolve({ reply, sentBytes: attempts * payload.length, replyBytes });
+    };
+    const sendAttempt = (): void => {
+      if (attempts === ATTEMPTS_MAX || runtime.clock.nowMs() > sendDeadlineMs) {
+        close();
+        return;
+      }
+      // The bytes of the first attempt have already been taken from the budget.
+      if (attempts > 0) budget.charge(payload.length);
+      attempts++;
+      send(to, payload);
+      cancelTimer = runtime.timers.after(RESEND_MS, sendAttempt);
+    };
+    this.#pending.set(number, { to, close });
+    sendAttempt();
+    return promise;
   }
 }

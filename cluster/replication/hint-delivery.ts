@@ -26,6 +26,7 @@
 
 import { EngineError } from "../../engines/errors.ts";
 import type { NodeContext } from "../node-context.ts";
+import { repeat } from "../periodic.ts";
 import { type ByteBudget, pause } from "../repair/pacing.ts";
 import type { NodeId } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
@@ -35,7 +36,6 @@ import type { Contact } from "./consistency.ts";
 import type { Hint } from "./hint-entry.ts";
 import type { PendingHint } from "./hint-store.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import type { OpenRequest, ReplicaResponse } from "./request-table.ts";
 
 /** The interval at which pending hints are checked. */
 const POLL_MS = 1000;
@@ -57,25 +57,20 @@ export class HintDelivery {
   }
 
   start(): void {
-    this.#deps.self.liveness.onChange((node, isUp) => {
+    const { self, onEvent } = this.#deps;
+    self.liveness.onChange((node, isUp) => {
       if (isUp) this.#startRound(node);
     });
-    this.#schedulePoll();
+    this.#cancelPoll = repeat(self.runtime.timers, POLL_MS, () => {
+      for (const event of self.hints.takeEvents()) onEvent(event);
+      for (const target of self.hints.targets) this.#startRound(target);
+    });
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#cancelPoll?.();
     for (const round of this.#running.values()) round.stop();
-  }
-
-  #schedulePoll(): void {
-    const { self, onEvent } = this.#deps;
-    this.#cancelPoll = self.runtime.timers.after(POLL_MS, () => {
-      for (const event of self.hints.takeEvents()) onEvent(event);
-      for (const target of self.hints.targets) this.#startRound(target);
-      this.#schedulePoll();
-    });
   }
 
   #startRound(target: NodeId): void {
@@ -279,7 +274,7 @@ class Round {
     for (const node of all) {
       if (!this.#isStopped) await budget.take(hint.key.length + versions.length + FRAME_BYTES);
       if (this.#isStopped) return false;
-      const status = await new HintMergeRequest(self, node, hint, versions, standsInFor).answer;
+      const status = await requestMerge(self, node, hint, versions, standsInFor);
       if (status === Status.ok) continue;
       this.#refusals++;
       // An unresponsive node is retried in a later round. A rejected write keeps its hint, and does
@@ -341,45 +336,28 @@ function findOwners({ topology }: LocalKeyspace, key: Uint8Array): readonly Cont
 
 const TIMEOUT_MS = 1000;
 
-/** A request that sends the versions of one key to another node. */
-class HintMergeRequest implements OpenRequest {
-  /** The status that the other node returned, or undefined if it did not respond. */
-  readonly answer: Promise<Status | undefined>;
-  readonly #node: NodeContext;
-  readonly #number: number;
-  readonly #deadlineMs: number;
-  #resolve: (status: Status | undefined) => void = () => {};
-
-  constructor(
-    self: NodeContext,
-    to: NodeId,
-    { keyspace, key }: Pick<Hint, "keyspace" | "key">,
-    versions: Uint8Array,
-    standsInFor: NodeId | undefined,
-  ) {
-    this.#node = self;
-    this.#deadlineMs = self.runtime.clock.nowMs() + TIMEOUT_MS;
-    this.answer = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-    this.#number = self.requests.open(this);
-    const { epoch } = self;
-    const number = this.#number;
-    self.send(to, { kind: Kind.merge, number, epoch, keyspace, key, versions, standsInFor });
-  }
-
-  onResponse(_from: NodeId, message: ReplicaResponse): void {
-    this.#node.requests.close(this.#number);
-    this.#resolve(message.status);
-  }
-
-  onTick(nowMs: number): void {
-    if (nowMs < this.#deadlineMs) return;
-    this.#node.requests.close(this.#number);
-    this.#resolve(undefined);
-  }
-
-  onEnd(): void {
-    this.#resolve(undefined);
-  }
+/** Sends the versions of a key. Resolves to the node's status, or undefined if it is silent. */
+function requestMerge(
+  self: NodeContext,
+  to: NodeId,
+  { keyspace, key }: Hint,
+  versions: Uint8Array,
+  standsInFor: NodeId | undefined,
+): Promise<Status | undefined> {
+  const { runtime, requests, epoch } = self;
+  const { promise, resolve } = Promise.withResolvers<Status | undefined>();
+  const deadlineMs = runtime.clock.nowMs() + TIMEOUT_MS;
+  const close = (status: Status | undefined): void => {
+    requests.close(number);
+    resolve(status);
+  };
+  const number = requests.open({
+    onResponse: (_from, { status }) => close(status),
+    onTick: (nowMs) => {
+      if (nowMs >= deadlineMs) close(undefined);
+    },
+    onEnd: () => resolve(undefined),
+  });
+  self.send(to, { kind: Kind.merge, number, epoch, keyspace, key, versions, standsInFor });
+  return promise;
 }

@@ -32,12 +32,7 @@ import type { Contact, QuorumRequirement } from "./consistency.ts";
 import { NO_MEMORY_MESSAGE, ReadAccount } from "./memory-limit.ts";
 import { describeRebuildingReplicas, QuorumCount, selectMinimalContacts } from "./quorum-count.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import {
-  type EndCode,
-  type OpenRequest,
-  REQUEST_END_MESSAGES,
-  type ReplicaResponse,
-} from "./request-table.ts";
+import { REQUEST_END_MESSAGES } from "./request-table.ts";
 import { moveSuspectsLast, type Topology } from "./topology.ts";
 
 interface ScanPage {
@@ -230,7 +225,7 @@ async function requestPart(
   const { node, vnodes: all, account } = part;
   const vnodes = self.runtime.probes.isPlanted("scan-part-short") ? all.slice(1) : all;
   if (node !== self.runtime.nodeId) {
-    return new PartRequest(self, local, { ...message, ...part, vnodes, deadlineMs }).answer;
+    return requestRemotePart(self, local, { ...message, ...part, vnodes, deadlineMs });
   }
   try {
     return await scanLocal(local, { ...message, vnodes }, account);
@@ -254,70 +249,43 @@ interface PartRequestOptions extends Pick<ScanMessage, "from" | "to" | "limit"> 
  */
 const LATE_FRACTION = 0.1;
 
-/** A request to another node for its part of a scan. */
-class PartRequest implements OpenRequest {
-  readonly answer: Promise<ScanPartResult>;
-  readonly #node: NodeContext;
-  readonly #account: ReadAccount;
-  readonly #deadlineMs: number;
-  readonly #tryReplace: () => boolean;
-  #lateAfterMs: number;
-  readonly #number: number;
-  #resolve: (found: ScanPartResult) => void = () => {};
-  #reject: (error: ClusterError) => void = () => {};
-
-  constructor(self: NodeContext, local: LocalKeyspace, options: PartRequestOptions) {
-    const { node, deadlineMs, tryReplace, from, to, limit, vnodes } = options;
-    const nowMs = self.runtime.clock.nowMs();
-    this.#node = self;
-    this.#account = options.account;
-    this.#deadlineMs = deadlineMs;
-    this.#tryReplace = tryReplace;
-    this.#lateAfterMs = nowMs + LATE_FRACTION * (deadlineMs - nowMs);
-    this.answer = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    this.#number = self.requests.open(this);
-    const { epoch } = self;
-    self.requests.peers.expectResponse(node);
-    self.send(node, {
-      kind: Kind.scanPart,
-      number: this.#number,
-      epoch,
-      keyspace: local.keyspace.name,
-      from,
-      to,
-      limit,
-      vnodes,
-    });
-  }
-
-  onResponse(_from: NodeId, message: ReplicaResponse): void {
-    if (message.kind !== Kind.scanPartAnswer) return;
-    this.#node.requests.close(this.#number);
-    const bytes = message.versions.reduce((sum, { length }) => sum + length, 0);
-    if (this.#account.tryHold(bytes)) this.#resolve(message);
-    else this.#reject(new ClusterError("CLUSTER_OVERLOADED", NO_MEMORY_MESSAGE));
-  }
-
-  onTick(nowMs: number): void {
-    if (nowMs < this.#deadlineMs) {
-      if (nowMs < this.#lateAfterMs) return;
-      this.#lateAfterMs = Number.POSITIVE_INFINITY;
-      if (!this.#tryReplace()) return;
-      this.#node.requests.close(this.#number);
-      this.#resolve(FAILED_SCAN_PART);
-      return;
-    }
-    this.#node.requests.close(this.#number);
-    const message = "timed out waiting for part of the range; request fewer keys, or retry later";
-    this.#reject(new ClusterError("CLUSTER_TIMEOUT", message));
-  }
-
-  onEnd(code: EndCode): void {
-    this.#reject(new ClusterError(code, REQUEST_END_MESSAGES[code]));
-  }
+/** Asks another node for its part of a scan. */
+function requestRemotePart(
+  self: NodeContext,
+  local: LocalKeyspace,
+  options: PartRequestOptions,
+): Promise<ScanPartResult> {
+  const { node, deadlineMs, tryReplace, account, from, to, limit, vnodes } = options;
+  const { runtime, requests, epoch } = self;
+  const { promise, resolve, reject } = Promise.withResolvers<ScanPartResult>();
+  const startMs = runtime.clock.nowMs();
+  let lateAfterMs = startMs + LATE_FRACTION * (deadlineMs - startMs);
+  const number = requests.open({
+    onResponse(_from, message) {
+      if (message.kind !== Kind.scanPartAnswer) return;
+      requests.close(number);
+      const bytes = message.versions.reduce((sum, { length }) => sum + length, 0);
+      if (account.tryHold(bytes)) resolve(message);
+      else reject(new ClusterError("CLUSTER_OVERLOADED", NO_MEMORY_MESSAGE));
+    },
+    onTick(nowMs) {
+      if (nowMs >= deadlineMs) {
+        requests.close(number);
+        const text = "timed out waiting for part of the range; request fewer keys, or retry later";
+        reject(new ClusterError("CLUSTER_TIMEOUT", text));
+      } else if (nowMs >= lateAfterMs) {
+        lateAfterMs = Number.POSITIVE_INFINITY;
+        if (!tryReplace()) return;
+        requests.close(number);
+        resolve(FAILED_SCAN_PART);
+      }
+    },
+    onEnd: (code) => reject(new ClusterError(code, REQUEST_END_MESSAGES[code])),
+  });
+  requests.peers.expectResponse(node);
+  const keyspace = local.keyspace.name;
+  self.send(node, { kind: Kind.scanPart, number, epoch, keyspace, from, to, limit, vnodes });
+  return promise;
 }
 
 /** Merges the nodes' responses into one page (steps 3 and 4). */

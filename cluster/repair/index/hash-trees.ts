@@ -24,6 +24,7 @@
 
 import assert from "node:assert";
 import { EngineError } from "../../../engines/errors.ts";
+import { SoleTask } from "../../periodic.ts";
 import { RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { NO_HASH } from "../../versioning/codec.ts";
@@ -140,13 +141,14 @@ export class PartitionTrees {
   #ends = new Uint32Array(0);
   /** Slots that need a tree or a larger one; they are built one after the other. */
   readonly #waiting: Slot[] = [];
-  #isWorking = false;
+  readonly #building: SoleTask;
   #isStopped = false;
   /** Whether the key index is complete. No tree is built until it is. */
   #isOpen = false;
 
   constructor(parts: PartitionTreesParts, partitions: readonly Partition[]) {
     this.#parts = parts;
+    this.#building = new SoleTask(parts.watch);
     this.setPartitions(partitions);
   }
 
@@ -278,13 +280,7 @@ export class PartitionTrees {
   }
 
   #startBuilding(): void {
-    if (this.#isWorking || !this.#isOpen || this.#waiting.length === 0) return;
-    this.#isWorking = true;
-    this.#parts.watch(
-      this.#buildAll().finally(() => {
-        this.#isWorking = false;
-      }),
-    );
+    if (this.#isOpen && this.#waiting.length > 0) this.#building.runIfIdle(() => this.#buildAll());
   }
 
   async #buildAll(): Promise<void> {

@@ -28,6 +28,7 @@ import assert from "node:assert";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Engine, MaybePromise, ScanChunk } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
+import { SoleTask } from "../../periodic.ts";
 import { positionOf, RING_POSITIONS } from "../../ring/position.ts";
 import type { Runtime } from "../../runtime.ts";
 import { shortenKey } from "../../short-key.ts";
@@ -474,11 +475,12 @@ export class DirtyKeys {
   /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
   readonly #keys = new Map<string, number>();
   #writes = 0;
-  #isWorking = false;
+  readonly #correcting: SoleTask;
   #isStopped = false;
 
   constructor(parts: DirtyKeysDeps) {
     this.#parts = parts;
+    this.#correcting = new SoleTask(parts.watch);
   }
 
   get count(): number {
@@ -491,13 +493,7 @@ export class DirtyKeys {
 
   add(key: Uint8Array): void {
     this.#keys.set(toMapKey(key), ++this.#writes);
-    if (this.#isWorking || this.#isStopped) return;
-    this.#isWorking = true;
-    this.#parts.watch(
-      this.#correctAll().finally(() => {
-        this.#isWorking = false;
-      }),
-    );
+    if (!this.#isStopped) this.#correcting.runIfIdle(() => this.#correctAll());
   }
 
   /**

@@ -30,8 +30,8 @@
 import { EngineError } from "../../../engines/errors.ts";
 import { StallWatch } from "../../membership/local-health.ts";
 import { listRingNodes, type Ownership } from "../../ownership/ownership.ts";
+import { repeat, SoleTask } from "../../periodic.ts";
 import type { NodeId, Runtime } from "../../runtime.ts";
-
 import type { ReapingEvent } from "../events.ts";
 import type { KeyspaceRepair } from "../keyspace-repair.ts";
 import { ComparisonEndedError } from "../remote-replica.ts";
@@ -72,12 +72,13 @@ export class Reaper {
   readonly #pollMs: number;
   #ownership: Ownership | undefined;
   #lastMissingMembers = "";
-  #isBusy = false;
+  readonly #reaping: SoleTask;
   #cancelPoll: (() => void) | undefined;
 
   constructor(deps: ReaperDeps) {
     const { runtime, keyspaces, graceMs } = deps;
     this.#deps = deps;
+    this.#reaping = new SoleTask(deps.watch);
     this.#pollMs = Math.min(POLL_MAX_MS, POLL_FRACTION * graceMs);
     this.#timers = new StallWatch({
       clock: runtime.clock,
@@ -92,7 +93,7 @@ export class Reaper {
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#tombstones.clear();
-    if (this.#cancelPoll === undefined) this.#schedulePoll();
+    this.#cancelPoll ??= repeat(this.#timers, this.#pollMs, () => this.#poll());
   }
 
   stop(): void {
@@ -100,22 +101,9 @@ export class Reaper {
     this.#cancelPoll?.();
   }
 
-  #schedulePoll(): void {
-    this.#cancelPoll = this.#timers.after(this.#pollMs, () => {
-      this.#poll();
-      this.#schedulePoll();
-    });
-  }
-
   #poll(): void {
     const ownership = this.#ownership;
-    if (this.#isBusy || ownership?.step !== "stable") return;
-    this.#isBusy = true;
-    this.#deps.watch(
-      this.#reapAll(ownership).finally(() => {
-        this.#isBusy = false;
-      }),
-    );
+    if (ownership?.step === "stable") this.#reaping.runIfIdle(() => this.#reapAll(ownership));
   }
 
   async #reapAll(ownership: Ownership): Promise<void> {
