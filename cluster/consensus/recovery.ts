@@ -12,7 +12,7 @@ import type { Engine, ScanOptions } from "../../engines/engine.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { copyView, toMapKey } from "../wire/bytes.ts";
 import { type Acceptor, VoteRecord } from "./acceptor.ts";
-import type { Electorate, Electorates } from "./electorate.ts";
+import type { Electorates } from "./electorate.ts";
 import type { Poll, PollListener, Polls } from "./poll.ts";
 import { VOTE_COUNT_KEY } from "./vote-log.ts";
 import type { VoteMessageByKind } from "./vote-messages.ts";
@@ -31,77 +31,49 @@ interface RecoveriesParts {
 
 export class Recoveries {
   readonly #parts: RecoveriesParts;
-  /** The recoveries in progress, indexed by the string form of their key (`toMapKey`). */
-  readonly #inProgress = new Map<string, Recovery>();
+  /** The polls of the recoveries in progress, by the string form of their key (`toMapKey`). */
+  readonly #inProgress = new Map<string, Poll>();
 
   constructor(parts: RecoveriesParts) {
     this.#parts = parts;
   }
 
   stop(): void {
-    for (const recovery of [...this.#inProgress.values()]) recovery.end();
+    for (const poll of this.#inProgress.values()) poll.end();
+    this.#inProgress.clear();
   }
 
   /** Starts to recover a key, unless its recovery is already in progress. */
   begin(keyString: string, key: Uint8Array): void {
     if (this.#inProgress.has(keyString) || this.#inProgress.size >= RECOVERIES_MAX) return;
-    const { context } = this.#parts.polls;
-    if (context.getElectorate(key).indexOf(context.runtime.nodeId) < 0) return;
-    const recovery = new Recovery(this.#parts, keyString, key, () =>
-      this.#inProgress.delete(keyString),
-    );
-    this.#inProgress.set(keyString, recovery);
-    recovery.start();
-  }
-}
-
-class Recovery implements PollListener {
-  readonly #parts: RecoveriesParts;
-  readonly #keyString: string;
-  readonly #key: Uint8Array;
-  readonly #onEnd: () => void;
-  readonly #poll: Poll;
-  #rounds = 0;
-
-  constructor(parts: RecoveriesParts, keyString: string, key: Uint8Array, onEnd: () => void) {
-    this.#parts = parts;
-    this.#keyString = keyString;
-    this.#key = key;
-    this.#onEnd = onEnd;
-    const { polls } = parts;
-    const electorate = polls.context.getElectorate(key);
-    const request = { kind: "peek", key, wantsState: true } as const;
-    this.#poll = polls.begin({ electorate, request, skipsSelf: true }, this);
-  }
-
-  start(): void {
-    this.#poll.start();
-  }
-
-  end(): void {
-    this.#poll.end();
-    this.#onEnd();
-  }
-
-  onResponse(poll: Poll): void {
     const { polls, eligibility, acceptor } = this.#parts;
-    const { electorate } = poll;
     const { nodeId, probes } = polls.context.runtime;
-    const agreeing = poll.findAgreeing(electorate.computeRoll(eligibility));
-    if (!electorate.intersectsQuorumsWith(agreeing, electorate.indexOf(nodeId))) return;
-    const { accepted, state } = poll.findNewestAccepted(agreeing);
-    const record = new VoteRecord(poll.findHighestPromise(agreeing), accepted, state);
-    this.end();
-    acceptor.install(this.#keyString, this.#key, record);
-    probes.mark("consensus recovered a key");
-  }
-
-  onResend(): void {
-    if (++this.#rounds > ROUNDS_MAX) this.end();
-  }
-
-  onPlanChange(): void {
-    this.end();
+    const electorate = polls.context.getElectorate(key);
+    if (electorate.indexOf(nodeId) < 0) return;
+    const end = (): void => {
+      poll.end();
+      this.#inProgress.delete(keyString);
+    };
+    let rounds = 0;
+    const listener: PollListener = {
+      onResponse() {
+        const agreeing = poll.findAgreeing(electorate.computeRoll(eligibility));
+        if (!electorate.intersectsQuorumsWith(agreeing, electorate.indexOf(nodeId))) return;
+        const { accepted, state } = poll.findNewestAccepted(agreeing);
+        const record = new VoteRecord(poll.findHighestPromise(agreeing), accepted, state);
+        end();
+        acceptor.install(keyString, key, record);
+        probes.mark("consensus recovered a key");
+      },
+      onResend() {
+        if (++rounds > ROUNDS_MAX) end();
+      },
+      onPlanChange: end,
+    };
+    const request = { kind: "peek", key, wantsState: true } as const;
+    const poll = polls.begin({ electorate, request, skipsSelf: true }, listener);
+    this.#inProgress.set(keyString, poll);
+    poll.start();
   }
 }
 
@@ -307,32 +279,4 @@ export async function readKeyPage(engine: Engine, after: Uint8Array | undefined)
   await cursor.close();
   const next = keys.length < PAGE_RECORDS ? undefined : keys.at(-1);
   return { keys: keys.filter((key) => Buffer.compare(key, VOTE_COUNT_KEY) !== 0), next };
-}
-
-interface KeyListerDeps {
-  readonly engine: Engine;
-  readonly getElectorate: (key: Uint8Array) => Electorate;
-  /** Whether this disk has recovered every vote record of the node's earlier disks. */
-  readonly isComplete: () => boolean;
-}
-
-export class KeyLister {
-  readonly #parts: KeyListerDeps;
-
-  constructor(parts: KeyListerDeps) {
-    this.#parts = parts;
-  }
-
-  /** Returns the next page of keys that node `from` also votes on. Throws EngineError. */
-  async listPage(
-    from: NodeId,
-    { number, after }: VoteMessageByKind<"list">,
-  ): Promise<VoteMessageByKind<"listed">> {
-    const { engine, getElectorate } = this.#parts;
-    // Check before reading: if recovery finished during the read, the page could be missing keys.
-    const isComplete = this.#parts.isComplete();
-    const page = await readKeyPage(engine, after);
-    const keys = page.keys.filter((key) => getElectorate(key).indexOf(from) >= 0);
-    return { kind: "listed", number, keys, next: page.next, isComplete };
-  }
 }

@@ -20,7 +20,6 @@
 import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
@@ -29,7 +28,7 @@ import { BallotSource } from "./ballot.ts";
 import { Electorates, type VoterLists } from "./electorate.ts";
 import { Polls } from "./poll.ts";
 import { PreparedBallots, RequestQueues } from "./proposal.ts";
-import { KeyLister, Recoveries, RecoveryWalk } from "./recovery.ts";
+import { Recoveries, RecoveryWalk, readKeyPage } from "./recovery.ts";
 import {
   NO_RETRIES,
   type RegisterAnswer,
@@ -44,6 +43,7 @@ import {
   encodeVoteMessage,
   type VoteAnswer,
   type VoteMessage,
+  type VoteMessageByKind,
 } from "./vote-messages.ts";
 import { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
@@ -88,7 +88,6 @@ interface RunningComponents {
   readonly recoveries: Recoveries;
   /** Recovers all lost records in the background; undefined without `lists`. */
   readonly walk: RecoveryWalk | undefined;
-  readonly list: KeyLister;
   readonly queues: RequestQueues;
   readonly sweep: Sweep;
 }
@@ -231,7 +230,7 @@ export class Registers {
         this.#polls.handleResponse(from, message);
         return;
       case "list":
-        this.#parts.watch(this.#list(from, running.list.listPage(from, message)));
+        this.#parts.watch(this.#list(from, message));
         return;
       case "listed":
         running.walk?.handleKeyPage(from, message);
@@ -259,17 +258,22 @@ export class Registers {
       const message =
         `the key has ${voters.length} voters, but requires at ` +
         `least ${this.#votersMin}; add nodes`;
-      request.fail(new ClusterError("CLUSTER_UNAVAILABLE", message));
+      request.fail("CLUSTER_UNAVAILABLE", message);
       return request.answer;
     }
     this.#running.queues.add(key, request, timeoutMs);
     return request.answer;
   }
 
-  async #list(from: NodeId, listing: ReturnType<KeyLister["listPage"]>): Promise<void> {
+  /** Sends the next page of keys that node `from` also votes on. */
+  async #list(from: NodeId, { number, after }: VoteMessageByKind<"list">): Promise<void> {
+    // Check before reading: if recovery finished during the read, the page could be missing keys.
+    const { isComplete } = this;
     try {
-      const listed = await listing;
-      if (this.#running !== undefined) this.#parts.send(from, encodeVoteMessage(listed));
+      const { keys: all, next } = await readKeyPage(this.#parts.engine, after);
+      if (this.#running === undefined) return;
+      const keys = all.filter((key) => this.#electorates.getForKey(key).indexOf(from) >= 0);
+      this.#parts.send(from, encodeVoteMessage({ kind: "listed", number, keys, next, isComplete }));
     } catch (error) {
       // The requesting node will retry, with this node or with another voter.
       if (!(error instanceof EngineError)) throw error;
@@ -315,13 +319,12 @@ export class Registers {
       watch,
     };
     const walk = this.#parts.lists === undefined ? undefined : new RecoveryWalk(walkDeps);
-    const list = new KeyLister({ engine, getElectorate, isComplete: () => this.isComplete });
     const ballots = new BallotSource(nodeId, random.split("ballots"));
     const queueDeps = { polls: this.#polls, ballots, prepared: new PreparedBallots(), acceptor };
     const queues = new RequestQueues(queueDeps);
     const read = (key: Uint8Array, timeoutMs: number) => this.get(key, timeoutMs);
     const sweepDeps = { runtime, engine, records, electorates, eligibility, acceptor };
     const sweep = new Sweep({ ...sweepDeps, read, pace, watch });
-    return { acceptor, eligibility, recoveries, walk, list, queues, sweep };
+    return { acceptor, eligibility, recoveries, walk, queues, sweep };
   }
 }

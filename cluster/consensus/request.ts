@@ -17,7 +17,7 @@
 // No other node's clock is used. Only rule 2 assumes a time bound: the first attempt is delivered
 // within a quarter of the retry interval.
 
-import { ClusterError } from "../errors.ts";
+import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 import { CLIENTS_MAX, type RegisterState } from "./register-state.ts";
@@ -141,7 +141,7 @@ export class RegisterRequest {
 
   timeOut(timeoutMs: number): void {
     const message = `no quorum of voters agreed within ${timeoutMs} ms; ${this.#getRetryAdvice()}`;
-    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
+    this.fail("CLUSTER_TIMEOUT", message);
   }
 
   /**
@@ -150,26 +150,21 @@ export class RegisterRequest {
    */
   failWithUnknownOutcome(probes: NodeProbes): void {
     probes.mark("consensus may have forgotten a request");
-    this.cancelTimer?.();
     const message =
       "another attempt of this request may have been applied, but the key has had too many " +
       "clients since then to keep its outcome; read the key to check";
-    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
+    this.fail("CLUSTER_TIMEOUT", message);
   }
 
   close(): void {
-    this.cancelTimer?.();
     const message = `the node is closed; use another node; ${this.#getRetryAdvice()}`;
-    this.#resolvers.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#getFate() }));
+    this.fail("CLUSTER_CLOSED", message);
   }
 
-  fail(error: unknown): void {
+  fail(code: ClusterErrorCode, message: string): void {
     this.cancelTimer?.();
-    this.#resolvers.reject(error);
-  }
-
-  #getFate(): "unknown" | "not-done" {
-    return this.mayWrite ? "unknown" : "not-done";
+    const fate = this.mayWrite ? "unknown" : "not-done";
+    this.#resolvers.reject(new ClusterError(code, message, { fate }));
   }
 
   #getRetryAdvice(): string {
