@@ -313,7 +313,7 @@ export class ClusterNode {
    * have taken effect.
    */
   learn(ownership: Ownership): void {
-    this.#planning.learn(ownership);
+    this.#planning.follower.learn(ownership);
   }
 
   stats(): NodeStats {
@@ -420,7 +420,7 @@ export class ClusterNode {
       epoch: () => this.epoch,
       send: (to, payload) => this.#send(to, { kind, keyspace: PLAN_KEYSPACE, payload }),
       onEvent: (event) => this.#emit(event),
-      onEpoch: (node, epoch) => this.#planning.onEpochReported(node, epoch),
+      onEpoch: (node, epoch) => this.#planning.follower.heardOf(node, epoch),
       onRejected: (error) => this.#stopAfterRejection(error),
     });
   }
@@ -490,7 +490,7 @@ export class ClusterNode {
       keepsRecords: () => this.snapshots.keepsRecords,
       limits: this.#limits,
       send: (to, message) => this.#send(to, message),
-      onOtherEpoch: (node, epoch) => this.#planning.onOtherEpoch(node, epoch),
+      onOtherEpoch: (node, epoch) => this.#planning.follower.onOtherEpoch(node, epoch),
       onEvent: (event) => this.#emit(event),
     });
   }

@@ -3,9 +3,10 @@
 
 import { ClusterError } from "../errors.ts";
 import { computeMaxReplicas, type Keyspace } from "../keyspace.ts";
+import { computeMajority } from "../replication/quorum-count.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
 import { checkNodes, type ReplicationRule, type RingNode } from "../ring/nodes.ts";
-import { type Imbalance, idealShare, movedShare, plan, type RingPlan } from "../ring/plan.ts";
+import { type Imbalance, idealShare, movedShare, plan } from "../ring/plan.ts";
 import { PreferenceLists } from "../ring/preference-list.ts";
 import { randomTokens } from "../ring/random-tokens.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -40,7 +41,9 @@ export function planChange(
   const { gone = [], force = false } = request;
   if (!force) checkCentres(ring, nodes, keyspaces);
   const losses = checkLosses(ring, keyspaces, nodes, request);
-  const { moves, imbalance, violations, ring: next } = planRing(ring, nodes, keyspaces, random);
+  const rules = { replicas: computeMaxReplicas(keyspaces) };
+  const planned = runPlanner(() => plan(ring, nodes, rules, createStrategy(ring), random));
+  const { moves, imbalance, violations, ring: next } = planned;
   if (next === ring) throw createChangeError("the request would not change the ring");
   const shares = { movedShare: movedShare(moves), idealShare: idealShare(ring.nodes, nodes) };
   return {
@@ -67,20 +70,10 @@ function checkCentres(
   }
 }
 
-function planRing(
-  ring: Ring,
-  nodes: readonly RingNode[],
-  keyspaces: readonly Keyspace[],
-  random: RandomStream,
-): RingPlan {
+/** Runs a step of the planner, and turns its RingError into CLUSTER_CHANGE. */
+function runPlanner<T>(step: () => T): T {
   try {
-    return plan(
-      ring,
-      nodes,
-      { replicas: computeMaxReplicas(keyspaces) },
-      createStrategy(ring),
-      random,
-    );
+    return step();
   } catch (error) {
     if (error instanceof RingError) throw createChangeError(error.message);
     throw error;
@@ -149,12 +142,7 @@ function computeNextNodes(ring: Ring, request: ChangeRequest): readonly RingNode
       "cannot remove all nodes, because all data would be lost; to shut down a cluster, stop it",
     );
   }
-  try {
-    return checkNodes(nodes);
-  } catch (error) {
-    if (error instanceof RingError) throw createChangeError(error.message);
-    throw error;
-  }
+  return runPlanner(() => checkNodes(nodes));
 }
 
 /** Creates the error for a ring change that cannot be made. */
@@ -238,9 +226,11 @@ function formsWriteQuorum(
   replicas: ReplicationRule,
 ): boolean {
   const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
-  if (nodes.length >= computeQuorum(n)) return true;
+  if (nodes.length >= computeMajority(n)) return true;
   return Object.entries(replicas).some(([dc, count]) => {
-    return count > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= computeQuorum(count);
+    return (
+      count > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= computeMajority(count)
+    );
   });
 }
 
@@ -264,8 +254,4 @@ function describeMissingReplicas(
     const replicas = count === 1 ? "1 replica" : `${count} replicas`;
     return [`keyspace ${name} requires ${replicas} in ${dc}, but only ${left} would remain`];
   });
-}
-
-function computeQuorum(replicas: number): number {
-  return Math.floor(replicas / 2) + 1;
 }

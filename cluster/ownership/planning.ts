@@ -77,8 +77,9 @@ export class Planning {
   readonly #parts: PlanningParts;
   /** The interface for changes requested by operators and autoscalers. */
   readonly changes: RingChanges;
+  /** Keeps this node's copy of the ownership up to date. */
+  readonly follower: Follower;
   readonly #admission: Admission;
-  readonly #follower: Follower;
   readonly #poller: MemberPoller;
   #register: PlanRegister | undefined;
   /** Leads ring changes while this node is the ownership register's first voter that is up. */
@@ -92,13 +93,13 @@ export class Planning {
       cluster,
       keyspaces,
       seeds: parts.seeds,
-      current: () => this.#follower.current,
+      current: () => this.follower.current,
       send: (to, payload) => send(to, { kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }),
-      onMessage: (from, message) => this.#follower.take(from, message),
+      onMessage: (from, message) => this.follower.take(from, message),
       onRefused: parts.onRefused,
       onRejected: parts.onRejected,
     });
-    this.#follower = new Follower({
+    this.follower = new Follower({
       runtime,
       cluster,
       dir: path.join(dir, "known"),
@@ -116,13 +117,13 @@ export class Planning {
         this.#steward?.onPolled(from, epoch, busyReason);
       },
     });
-    this.#poller = new MemberPoller(runtime.timers, this.#follower);
+    this.#poller = new MemberPoller(runtime.timers, this.follower);
     this.changes = new RingChanges({
       runtime,
       keyspaces,
       poller: this.#poller,
       whyBusy,
-      current: () => this.#follower.current!,
+      current: () => this.follower.current!,
       begin: (plan) => this.begin(plan),
       continueWithout: (selectNodes) => this.#requireSteward().goOnWithout(selectNodes),
     });
@@ -133,8 +134,8 @@ export class Planning {
    * the same ClusterErrors as Admission.requestAdmission.
    */
   async loadOwnership(): Promise<StartMode> {
-    if (this.#follower.start(this.#parts.founding)) return "again";
-    const { current } = this.#follower;
+    if (this.follower.start(this.#parts.founding)) return "again";
+    const { current } = this.follower;
     await this.#admission.requestAdmission(current === undefined ? [] : listRingNodes(current));
     return current === undefined ? "joining" : "founding";
   }
@@ -142,7 +143,7 @@ export class Planning {
   /** Starts to vote and to carry out changes. Throws EngineError. */
   async start(): Promise<void> {
     const { runtime, dir, openStore, liveness, watch, whyBusy } = this.#parts;
-    const follower = this.#follower;
+    const follower = this.follower;
     await openStore(path.join(dir, "register"), {
       onOpened: (store) => this.#startVoting(store),
       onClosing: () => this.#register?.stop(),
@@ -165,7 +166,7 @@ export class Planning {
       votes,
       dir: path.join(dir, "identity"),
       watch,
-      current: () => this.#follower.current!,
+      current: () => this.follower.current!,
       send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: PLAN_KEYSPACE, payload }),
     });
     await this.#register.start();
@@ -173,25 +174,10 @@ export class Planning {
 
   stop(): void {
     this.#admission.stop();
-    this.#follower.stop();
+    this.follower.stop();
     this.#poller.stop();
     this.#steward?.stop();
     this.#register?.stop();
-  }
-
-  /** Adopts an ownership if it is newer. */
-  learn(ownership: Ownership): void {
-    this.#follower.learn(ownership);
-  }
-
-  /** Called when another node reports which epoch it uses. */
-  onEpochReported(node: NodeId, epoch: number): void {
-    this.#follower.heardOf(node, epoch);
-  }
-
-  /** Called for each request with a different epoch; there may be thousands. */
-  onOtherEpoch(node: NodeId, epoch: number): void {
-    this.#follower.onOtherEpoch(node, epoch);
   }
 
   /** @throws ClusterError as Steward.begin, and CLUSTER_CHANGE when keys cannot move */
@@ -219,7 +205,7 @@ export class Planning {
 
   /** Returns those of the other nodes that respond within a second. */
   async findResponding(nodes: readonly NodeId[]): Promise<NodeId[]> {
-    return [...(await this.#poller.pollNodes(nodes, this.#follower.current!.epoch)).keys()];
+    return [...(await this.#poller.pollNodes(nodes, this.follower.current!.epoch)).keys()];
   }
 
   #requireSteward(): Steward {

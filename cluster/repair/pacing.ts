@@ -35,7 +35,6 @@ export class ByteBudget {
   #lastRefillMs: number;
   #queue: Waiter[] = [];
   #cancelTimer: (() => void) | undefined;
-  #taken = 0;
 
   constructor(
     environment: { readonly clock: NodeClock; readonly timers: NodeTimers },
@@ -49,23 +48,13 @@ export class ByteBudget {
     this.#lastRefillMs = environment.clock.nowMs();
   }
 
-  /** The number of bytes admitted so far. */
-  get taken(): number {
-    return this.#taken;
-  }
-
-  /** The number of waiting requests. */
-  get waiting(): number {
-    return this.#queue.length;
-  }
-
   /**
    * Returns undefined if the bytes may be sent now, or else a promise that resolves when they may.
    */
   take(bytes: number): Promise<void> | undefined {
     this.#refill();
     if (this.#queue.length === 0 && this.#tokens >= 0) {
-      this.#deduct(bytes);
+      this.#tokens -= bytes;
       return undefined;
     }
     return new Promise((resolve) => {
@@ -80,7 +69,7 @@ export class ByteBudget {
    */
   charge(bytes: number): void {
     this.#refill();
-    this.#deduct(bytes);
+    this.#tokens -= bytes;
   }
 
   /**
@@ -108,11 +97,6 @@ export class ByteBudget {
     this.#lastRefillMs = nowMs;
   }
 
-  #deduct(bytes: number): void {
-    this.#tokens -= bytes;
-    this.#taken += bytes;
-  }
-
   #scheduleAdmission(): void {
     if (this.#cancelTimer !== undefined) return;
     const delayMs = Math.max(0, -this.#tokens) / this.#bytesPerMs;
@@ -127,7 +111,7 @@ export class ByteBudget {
     // A timer may fire a fraction of a millisecond early.
     while (this.#queue.length > 0 && this.#tokens >= -this.#bytesPerMs) {
       const { bytes, admit } = this.#queue.shift()!;
-      this.#deduct(bytes);
+      this.#tokens -= bytes;
       admit();
     }
     if (this.#queue.length > 0) this.#scheduleAdmission();

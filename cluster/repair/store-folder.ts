@@ -176,11 +176,11 @@ export class StoreFolder {
     });
   }
 
-  #inspect<T>(run: () => T): T {
+  #inspect<T>(run: () => T, problem = "cannot use the folder of a store"): T {
     try {
       return run();
     } catch (error) {
-      throw ioError(error, "cannot use the folder of a store", this.dir);
+      throw ioError(error, problem, this.dir);
     }
   }
 
@@ -193,22 +193,18 @@ export class StoreFolder {
    * Whether the store has the completeness marker and a non-empty data folder. Throws EngineError.
    */
   isMarkedComplete(): boolean {
-    try {
+    return this.#inspect(() => {
       const hasMarker = readReplaced(this.#files, this.dir, COMPLETE_MARKER) !== undefined;
       return hasMarker && !isEmptyFolder(this.#files, this.dataDir);
-    } catch (error) {
-      throw ioError(error, "cannot read the completeness marker of a replica", this.dir);
-    }
+    }, "cannot read the completeness marker of a replica");
   }
 
   /** Returns the saved progress of a rebuild, unless the data is gone. Throws EngineError. */
   readProgress(): Uint8Array | undefined {
-    try {
+    return this.#inspect(() => {
       const saved = readReplaced(this.#files, this.dir, PROGRESS_FILE);
       return saved && !isEmptyFolder(this.#files, this.dataDir) ? saved : undefined;
-    } catch (error) {
-      throw ioError(error, "cannot read the progress of a rebuild", this.dir);
-    }
+    }, "cannot read the progress of a rebuild");
   }
 
   /**
@@ -251,29 +247,25 @@ export class StoreFolder {
   /** Durably writes the completeness marker. Throws EngineError. */
   markComplete(): void {
     const encoder = new TextEncoder();
-    try {
+    this.#inspect(() => {
       makeFolder(this.#files, this.dir);
       this.#removeProgress();
       if (!this.#hasServed(this.dir)) {
         replaceFile(this.#files, this.dir, SERVED_MARKER, encoder.encode(SERVED_MARKER_TEXT));
       }
       replaceFile(this.#files, this.dir, COMPLETE_MARKER, encoder.encode(COMPLETE_MARKER_TEXT));
-    } catch (error) {
-      throw ioError(error, "cannot mark a replica as complete", this.dir);
-    }
+    }, "cannot mark a replica as complete");
   }
 
   /** Durably removes the completeness marker and the rebuild progress. Throws EngineError. */
   markIncomplete(): void {
     const files = this.#files;
-    try {
+    this.#inspect(() => {
       if (!files.existsSync(this.dir)) return;
       this.#removeProgress();
       files.removeSync(path.join(this.dir, COMPLETE_MARKER));
       files.syncDirSync(this.dir);
-    } catch (error) {
-      throw ioError(error, "cannot remove the completeness marker of a replica", this.dir);
-    }
+    }, "cannot remove the completeness marker of a replica");
   }
 
   /**

@@ -61,14 +61,8 @@ export class Backlog {
   readonly #target: NodeId;
   /** The hints, keyed by keyspace and key as formatted in hint-store.ts. */
   #hints = new Map<string, StoredHint>();
-  #stored = 0;
-  #refused = 0;
+  readonly #counts = { stored: 0, delivered: 0, expired: 0, superseded: 0, refused: 0 };
   #bytes = 0;
-  readonly #outcomeCounts: Record<HintOutcome, number> = {
-    delivered: 0,
-    expired: 0,
-    superseded: 0,
-  };
   /** The counters as they were last reported. */
   #lastReported = ZERO_HINT_COUNTERS;
 
@@ -81,9 +75,7 @@ export class Backlog {
   }
 
   get counters(): HintCounters {
-    const pending = this.#hints.size;
-    const counts = { stored: this.#stored, refused: this.#refused, bytes: this.#bytes };
-    return { ...this.#outcomeCounts, ...counts, pending };
+    return { ...this.#counts, bytes: this.#bytes, pending: this.#hints.size };
   }
 
   get bytes(): number {
@@ -124,14 +116,14 @@ export class Backlog {
 
   /** @param sinceMs ignored if the key already has a hint */
   add(key: string, sinceMs: number, copyBytes: number, sequence: number): StoredHint {
-    this.#stored++;
+    this.#counts.stored++;
     let hint = this.#hints.get(key);
     if (hint === undefined) {
       hint = { sinceMs, copyBytes, sequence, writes: 0 };
       this.#hints.set(key, hint);
       this.#bytes += this.computeHintBytes(key, copyBytes);
     } else {
-      this.#outcomeCounts.superseded++;
+      this.#counts.superseded++;
       this.#bytes += copyBytes - hint.copyBytes;
       hint.copyBytes = copyBytes;
       hint.sequence = sequence;
@@ -145,7 +137,7 @@ export class Backlog {
     assert(hint !== undefined, "I1: only a pending hint can be removed");
     this.#hints.delete(key);
     this.#bytes -= this.computeHintBytes(key, hint.copyBytes);
-    this.#outcomeCounts[outcome]++;
+    this.#counts[outcome]++;
     this.#checkCounters();
   }
 
@@ -155,7 +147,7 @@ export class Backlog {
   }
 
   countRefusal(): void {
-    this.#refused++;
+    this.#counts.refused++;
   }
 
   /** Restores the order by age after hints were added in another order. */
@@ -165,10 +157,10 @@ export class Backlog {
   }
 
   #checkCounters(): void {
-    const { delivered, expired, superseded } = this.#outcomeCounts;
+    const { stored, delivered, expired, superseded } = this.#counts;
     const ended = delivered + expired + superseded;
     assert(
-      this.#stored === ended + this.#hints.size,
+      stored === ended + this.#hints.size,
       "I1: stored hints must equal removed plus pending hints",
     );
   }

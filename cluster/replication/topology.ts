@@ -22,12 +22,6 @@ import type { NodeId } from "../runtime.ts";
 import type { PeerMonitor } from "../transport/peer-monitor.ts";
 import type { Contact } from "./consistency.ts";
 
-/** The nodes that a vnode's keys belong to. */
-interface VnodeContacts {
-  readonly primaries: readonly Contact[];
-  readonly all: readonly Contact[];
-}
-
 export class Topology {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
@@ -37,7 +31,7 @@ export class Topology {
   readonly #pending: (vnode: number) => readonly NodeId[];
   readonly #dcs: ReadonlyMap<NodeId, string>;
   readonly #primaryContacts: ReadonlyMap<NodeId, Contact>;
-  readonly #contacts: (VnodeContacts | undefined)[];
+  readonly #contacts: (readonly Contact[] | undefined)[];
   readonly #fallbacks: (readonly NodeId[] | undefined)[];
 
   /**
@@ -73,12 +67,12 @@ export class Topology {
 
   /** Returns the targets of a write: the primaries in preference order, then the pending nodes. */
   contactsOf(vnode: number): readonly Contact[] {
-    return this.#getVnodeContacts(vnode).all;
+    return this.#contacts[vnode] ?? this.#createContacts(vnode);
   }
 
   /** Returns the targets of a read: the primaries in preference order. */
   primariesOf(key: Uint8Array): readonly Contact[] {
-    return this.#getVnodeContacts(this.vnodeOf(key)).primaries;
+    return this.contactsOf(this.vnodeOf(key)).filter(({ role }) => role === "primary");
   }
 
   /**
@@ -98,9 +92,7 @@ export class Topology {
     return this.#dcs.get(node);
   }
 
-  #getVnodeContacts(vnode: number): VnodeContacts {
-    const known = this.#contacts[vnode];
-    if (known !== undefined) return known;
+  #createContacts(vnode: number): readonly Contact[] {
     const { nodes } = this.#lists.at(vnode);
     const primaries = nodes.map((node) => this.#primaryContacts.get(node)!);
     const pendingNodes = new Set(this.#pending(vnode));
@@ -110,10 +102,7 @@ export class Topology {
       assert(dc !== undefined, `I2: unknown pending node ${node}`);
       return { node, dc, role: "pending" };
     });
-    const created = {
-      primaries,
-      all: pending.length === 0 ? primaries : [...primaries, ...pending],
-    };
+    const created = pending.length === 0 ? primaries : [...primaries, ...pending];
     this.#contacts[vnode] = created;
     return created;
   }

@@ -31,7 +31,6 @@ describe("a byte budget", () => {
       expect(budget.take(100)).toBeUndefined();
       await scheduler.run(scheduler.nowUs + 100_000);
     }
-    expect(budget.taken).toBe(2000);
     expect(budget.debtMs).toBe(0);
   });
 
@@ -53,7 +52,6 @@ describe("a byte budget", () => {
     }
     await scheduler.run(60e6);
     expect(admitted.map(({ number }) => number)).toEqual(Array.from({ length: 300 }, (_, i) => i));
-    expect(budget.waiting).toBe(0);
     for (let i = 0; i < admitted.length; i++) {
       let bytes = 0;
       for (let k = i; k < admitted.length; k++) {
