@@ -199,7 +199,7 @@ async function runOnDriver(
 ): Promise<RunOutcome> {
   const { engine, workload, insertRetry } = options;
   const clients = computeQuotas(options).quotas.length;
-  const host = findClientHost(driver, workload);
+  const host = findClientHost(driver);
   if ("text" in host) {
     const outcome = await beginPhase(options);
     return { ...outcome, notes: [...outcome.notes, host] };

@@ -9,13 +9,13 @@ import path from "node:path";
 import { DRIVER_SOURCES_DIR, getDriverCacheDir } from "../../../engines/drivers/catalog.ts";
 import type { DriverDescription } from "../../../engines/drivers/description.ts";
 import { loadFfi } from "../../../engines/storage/c-library.ts";
-import { tryRead } from "../../system/files.ts";
 import { C_STANDARD, getToolCommand } from "../../system/process/tool-command.ts";
+import { CLIENTS_REVISION } from "./protocol.ts";
 
 export interface ClientHost {
   readonly kind: "threads" | "goroutines";
-  /** `CLIENTS_REVISION` in protocol.h. A Go driver has that of the release which built it. */
-  readonly revision: number;
+  /** A Go driver has the revision of the release which built it. */
+  revision(): number;
   start(memory: Uint8Array, firstSession: number, firstBuffer: Uint8Array, driver: string): number;
   stop(pool: number): number;
   wake(pool: number, wakesAll: number): number;
@@ -25,6 +25,7 @@ export interface ClientHost {
 }
 
 const ARGUMENTS = {
+  revision: [],
   start: ["buffer", "f64", "buffer", "string"],
   stop: ["f64"],
   wake: ["f64", "f64"],
@@ -35,26 +36,15 @@ const ARGUMENTS = {
 const SOURCES_DIR = path.join(DRIVER_SOURCES_DIR, "clients");
 const COMPILE_TIMEOUT_MS = 120_000;
 
-/** The hosts that drivers contain, by the file of the driver. */
-const ownHosts = new Map<string, ClientHost | undefined>();
-/** The C library for each driver that has needed it. A string says why there is none. */
-const threadHosts = new Map<string, ClientHost | string>();
+/** The hosts by the file of their driver. A string says why a driver has none. */
+const hosts = new Map<string, ClientHost | string>();
 
-/**
- * Returns the host for the clients of a loaded driver, or the reason why it has none.
- *
- * @param revisionMin the driver's own host is passed over if it is older
- */
-export function loadClientHost(
-  { file, supports }: DriverDescription,
-  revisionMin = 1,
-): ClientHost | string {
-  if (!ownHosts.has(file)) {
-    ownHosts.set(file, supports.threads === "all" ? bindHost(file, "goroutines") : undefined);
-  }
-  const own = ownHosts.get(file);
-  if (own !== undefined && own.revision >= revisionMin) return own;
-  return threadHosts.getOrInsertComputed(file, () => loadThreadHost());
+/** Returns the host for the clients of a loaded driver, or the reason why it has none. */
+export function loadClientHost({ file, supports }: DriverDescription): ClientHost | string {
+  return hosts.getOrInsertComputed(file, () => {
+    const own = supports.threads === "all" ? bindHost(file, "goroutines") : undefined;
+    return own ?? loadThreadHost();
+  });
 }
 
 /**
@@ -115,7 +105,7 @@ function nameHostFile(): string {
   return `clients-${hash.digest("hex").slice(0, 16)}.so`;
 }
 
-/** Returns undefined if the file cannot be loaded, or does not export the functions. */
+/** Returns undefined if the file cannot be loaded, or has no clients of the current revision. */
 function bindHost(file: string, kind: ClientHost["kind"]): ClientHost | undefined {
   try {
     const library = new (loadFfi()!.DynamicLibrary)(file);
@@ -126,19 +116,9 @@ function bindHost(file: string, kind: ClientHost["kind"]): ClientHost | undefine
       return [name, library.getFunction(`rb_clients_${name}`, { return: "f64", arguments: types })];
     });
     // The reference keeps the library from being collected and unloaded.
-    return { kind, library, revision: readRevision(library), ...Object.fromEntries(functions) };
+    const host: ClientHost = { kind, library, ...Object.fromEntries(functions) };
+    return host.revision() >= CLIENTS_REVISION ? host : undefined;
   } catch {
     return undefined;
   }
-}
-
-type Library = InstanceType<NonNullable<ReturnType<typeof loadFfi>>["DynamicLibrary"]>;
-
-function readRevision(library: Library): number {
-  return (
-    tryRead(
-      () =>
-        library.getFunction("rb_clients_revision", { return: "f64", arguments: [] })() as number,
-    ) ?? 1
-  );
 }

@@ -23,10 +23,9 @@ import { CALL_BYTES_MAX, computeCallBytes } from "./call-sizes.ts";
 import { ClientPool } from "./client-pool.ts";
 import { DirectCalls } from "./direct-calls.ts";
 import { type ClientHost, loadClientHost } from "./host.ts";
-import { needsKeyOrder } from "./key-order.ts";
 import { fillQueue, NativeLoop, type NativeLoopParts } from "./native-loop.ts";
 import { type FeedPlan, OperationFeed } from "./operation-feed.ts";
-import { EXTENDED_REVISION, Mode } from "./protocol.ts";
+import { Mode } from "./protocol.ts";
 import { SampleReplay } from "./sample-replay.ts";
 import type { ScanSource } from "./scan-source.ts";
 
@@ -65,14 +64,9 @@ export function needsOneGenerator(store: object): boolean {
   return driver?.supports.threads === "readers" && !("text" in findClientHost(driver));
 }
 
-/**
- * Returns the host of a driver's clients, or the note for a run without one.
- *
- * @param workload one whose calls the host must know; by default it makes only plain ones
- */
-export function findClientHost(driver: DriverEngine, workload?: Workload): ClientHost | Note {
-  const revisionMin = workload !== undefined && hasExtendedCalls(workload) ? EXTENDED_REVISION : 1;
-  const host = loadClientHost(driver.session.description, revisionMin);
+/** Returns the host of a driver's clients, or the note for a run without one. */
+export function findClientHost(driver: DriverEngine): ClientHost | Note {
+  const host = loadClientHost(driver.session.description);
   if (typeof host !== "string") return host;
   const effect = "the clients were not threads, so their calls waited for each other and for Node";
   const fix = "install a C compiler, or use drivers that this release has built elsewhere";
@@ -278,11 +272,6 @@ export class NativeClients implements Disposable {
     const harnessCpuNs = this.#pool.readHarnessCpuNs();
     return { harnessCpuNs, processCpuNs: 1000 * (user + system) };
   }
-}
-
-function hasExtendedCalls(workload: Workload): boolean {
-  const { batch = 1, multiGet = 1, scanMode } = workload.access ?? {};
-  return multiGet > 1 || scanMode !== undefined || (batch > 1 && needsKeyOrder(workload));
 }
 
 function isWriting({ kinds }: Workload): boolean {

@@ -2,6 +2,8 @@
 // engines/drivers/sources/clients/protocol.h, which explains each field. The numbers are indexes
 // into the words of 32 bits, or into the doubles, of a structure.
 
+export const CLIENTS_REVISION = 2;
+
 export const Mode = { threads: 0, readers: 1, lent: 2 } as const;
 export type Mode = (typeof Mode)[keyof typeof Mode];
 
@@ -63,8 +65,6 @@ export const Action = {
 } as const;
 export const ACTION_MASK = 7;
 export const Flag = { details: 8, sampled: 16, ordered: 32, urgent: 64, extended: 128 } as const;
-/** The first revision of the clients that knows `Flag.extended`. */
-export const EXTENDED_REVISION = 2;
 /** The words of an `rb_write` and of a `key_ticket`. */
 export const WRITE_WORDS = 3;
 export const TICKET_WORDS = 2;

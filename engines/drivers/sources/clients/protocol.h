@@ -10,7 +10,7 @@
 //
 // A Go driver contains its clients, so this layout is frozen. A change needs new names for the
 // exported functions, after which drivers with the old ones run on C threads. An addition needs
-// only a higher CLIENTS_REVISION, and then just the workloads that use it move to C threads.
+// only a higher CLIENTS_REVISION, and drivers with a lower one then run on C threads too.
 //
 // Invariants:
 //  I1. A client copies an operation before it claims it by advancing `head`. So the generator may

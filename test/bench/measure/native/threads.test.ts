@@ -24,17 +24,10 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("a driver with old clients (ne
 
   afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-  test("only the calls that they do not know move to C threads", async () => {
-    const engine = await openForTest(file);
-    const findHost = async (name: string, access: object) => {
-      const workload = createWorkloadByName(name, { ...SIZES, ...access });
-      return (await run(engine, workload, { clients: 2 })).nativeClients;
-    };
-    expect(await findHost("mix", { batch: 5, misses: 0.5 })).toBe("goroutines");
-    expect(await findHost("mix", { multiGet: 5 })).toBe("threads");
-    expect(await findHost("queue", { batch: 5 })).toBe("threads");
-    expect(await findHost("feed", {})).toBe("threads");
-    expect(await findHost("queue", {})).toBe("goroutines");
+  test("its clients move to C threads", async () => {
+    const workload = createWorkloadByName("mix", SIZES);
+    const outcome = await run(await openForTest(file), workload, { clients: 2 });
+    expect(outcome.nativeClients).toBe("threads");
   });
 
   test.each([false, true])(
