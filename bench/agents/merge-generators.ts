@@ -10,7 +10,7 @@ import { getNoteText } from "../../reports/model/row/row-notes.ts";
 import type { SampleReport } from "../measure/checks/key-sample.ts";
 import { mergeCosts } from "../measure/costs/costs.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
-import { encodeByName, HistogramMap, type IntervalPart } from "../measure/record/interval.ts";
+import { encodeByName, type IntervalPart, sumByName } from "../measure/record/interval.ts";
 import type { MeasuredOutcome } from "../measure/shared-workload.ts";
 
 export interface GeneratorPart {
@@ -192,12 +192,10 @@ function mergeInterval(parts: readonly IntervalPart[]): Interval {
   };
 }
 
-function mergeByName(parts: readonly Interval["serviceHistograms"][]): HistogramMap {
-  const merged = new HistogramMap();
-  for (const [name, text] of parts.flatMap((part) => Object.entries(part ?? {}))) {
-    merged.add(name, decodeBase64(text));
-  }
-  return merged;
+function mergeByName(parts: readonly Interval["serviceHistograms"][]) {
+  const entries = parts.flatMap((part) => Object.entries(part ?? {}));
+  const encoded = entries.map(([name, text]) => ({ name, text }));
+  return sumByName(encoded, ({ text }) => decodeBase64(text));
 }
 
 export function mergePerOperation(

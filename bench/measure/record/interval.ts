@@ -28,6 +28,8 @@ export function isIntervalOver(rowStartNs: number, startNs: number, nowNs: numbe
   return nowNs - startNs >= lengthNs - SLACK_NS;
 }
 
+export type HistogramsByName = ReadonlyMap<string, Histogram>;
+
 /** The latencies of one series in an interval. */
 export interface IntervalSeries {
   readonly name: string;
@@ -72,8 +74,8 @@ export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart 
   const { series, ...interval } = raw;
   if (series.length === 0) return interval;
   // Copies of the histograms would be megabytes of garbage, and count as the store's memory.
-  const services = HistogramMap.view(series, ({ service }) => service);
-  const responses = HistogramMap.view(series, ({ response }) => response);
+  const services = sumByName(series, ({ service }) => service);
+  const responses = sumByName(series, ({ response }) => response);
   const all = computeOverallLatencies(raw, isPart ? undefined : SCRATCH_SUM);
   return {
     ...interval,
@@ -87,16 +89,20 @@ export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart 
  * Encodes the per-operation histograms for the result. Omits service or response times if none were
  * recorded.
  */
-export function encodeByName(services: HistogramMap, responses: HistogramMap): Partial<Interval> {
-  const max = (histogram: Histogram) => histogram.max;
+export function encodeByName(
+  services: HistogramsByName,
+  responses: HistogramsByName,
+): Partial<Interval> {
+  const mapValues = <T>(all: HistogramsByName, read: (histogram: Histogram) => T) =>
+    Object.fromEntries([...all].map(([name, histogram]) => [name, read(histogram)]));
   return {
     ...(services.size > 0 && {
-      serviceHistograms: services.mapValues(encodeBase64),
-      serviceMaxNs: services.mapValues(max),
+      serviceHistograms: mapValues(services, encodeBase64),
+      serviceMaxNs: mapValues(services, ({ max }) => max),
     }),
     ...(responses.size > 0 && {
-      responseHistograms: responses.mapValues(encodeBase64),
-      responseMaxNs: responses.mapValues(max),
+      responseHistograms: mapValues(responses, encodeBase64),
+      responseMaxNs: mapValues(responses, ({ max }) => max),
     }),
   };
 }
@@ -111,49 +117,17 @@ export function computeOverallLatencies(
   return all.length === 0 ? undefined : sumHistograms(all, scratch);
 }
 
-export class HistogramMap {
-  readonly #byName = new Map<string, Histogram>();
-
-  /** Returns the sums by name, which may be the given histograms. Nothing may be added to it. */
-  static view(
-    series: readonly IntervalSeries[],
-    select: (series: IntervalSeries) => Histogram | undefined,
-  ): HistogramMap {
-    const map = new HistogramMap();
-    for (const [name, same] of Map.groupBy(series, ({ name }) => name)) {
-      const histograms = same.flatMap((each) => select(each) ?? []);
-      if (histograms.length > 0) map.#byName.set(name, sumHistograms(histograms));
-    }
-    return map;
+/** Returns the sum for each name, which may be one of the given histograms, and not a copy. */
+export function sumByName<Series extends { readonly name: string }>(
+  series: readonly Series[],
+  select: (series: Series) => Histogram | undefined,
+): HistogramsByName {
+  const sums = new Map<string, Histogram>();
+  for (const [name, same] of Map.groupBy(series, ({ name }) => name)) {
+    const histograms = same.flatMap((each) => select(each) ?? []);
+    if (histograms.length > 0) sums.set(name, sumHistograms(histograms));
   }
-
-  get size(): number {
-    return this.#byName.size;
-  }
-
-  /** Adds the histogram's counts to the entry for `name`. The histogram itself is not retained. */
-  add(name: string, histogram: Histogram): void {
-    const present = this.#byName.get(name);
-    if (present === undefined) this.#byName.set(name, histogram.copy());
-    else present.add(histogram);
-  }
-
-  /** Returns the histogram for `name`, or undefined if nothing was added under that name. */
-  get(name: string): Histogram | undefined {
-    return this.#byName.get(name);
-  }
-
-  /** Names with their histograms, in the order of their first addition. */
-  entries(): IterableIterator<[string, Histogram]> {
-    return this.#byName.entries();
-  }
-
-  /** Applies `read` to each histogram, and returns the results by name. */
-  mapValues<T>(read: (histogram: Histogram) => T): Record<string, T> {
-    return Object.fromEntries(
-      [...this.#byName].map(([name, histogram]) => [name, read(histogram)]),
-    );
-  }
+  return sums;
 }
 
 /**

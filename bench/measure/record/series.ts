@@ -4,7 +4,12 @@
 // their counts are packed; they are added to the totals later.
 
 import { Histogram } from "../../../reports/hdr/histogram.ts";
-import { HistogramMap, type IntervalSeries, sumHistograms } from "./interval.ts";
+import {
+  type HistogramsByName,
+  type IntervalSeries,
+  sumByName,
+  sumHistograms,
+} from "./interval.ts";
 import { PackedCounts } from "./packed-counts.ts";
 
 /** The latencies of one operation since the previous status line. */
@@ -56,9 +61,9 @@ export class LatencySeries {
 
 export interface SeriesTotals {
   /** Service times by name. */
-  readonly services: HistogramMap;
+  readonly services: HistogramsByName;
   /** Response times by name; empty in closed loop. */
-  readonly responses: HistogramMap;
+  readonly responses: HistogramsByName;
   /** Overall latencies (response times in open loop); undefined if there are none. */
   readonly all: Histogram | undefined;
 }
@@ -98,12 +103,8 @@ export class SeriesList {
   }
 
   computeTotals(): SeriesTotals {
-    const services = new HistogramMap();
-    const responses = new HistogramMap();
-    for (const { name, totalService, totalResponse } of this.#all) {
-      services.add(name, totalService);
-      if (totalResponse !== undefined) responses.add(name, totalResponse);
-    }
+    const services = sumByName(this.#all, ({ totalService }) => totalService);
+    const responses = sumByName(this.#all, ({ totalResponse }) => totalResponse);
     const counted = this.#all.filter(({ counts }) => counts);
     const all = sumHistograms(
       counted.map(({ totalResponse, totalService }) => totalResponse ?? totalService),
@@ -113,12 +114,9 @@ export class SeriesList {
 
   /** Copies of the histograms since the last call, up to the end of the last interval. */
   takeStatus(): OperationStatus[] {
-    const byName = new HistogramMap();
-    for (const { name, status } of this.#all) {
-      if (status === undefined || status.totalCount === 0) continue;
-      byName.add(name, status);
-      status.reset();
-    }
-    return [...byName.entries()].map(([operation, histogram]) => ({ operation, histogram }));
+    const recent = this.#all.filter(({ status }) => status !== undefined && status.totalCount > 0);
+    const byName = sumByName(recent, ({ status }) => status!.copy());
+    for (const { status } of recent) status!.reset();
+    return [...byName].map(([operation, histogram]) => ({ operation, histogram }));
   }
 }
