@@ -1,6 +1,7 @@
 // Computes what the nodes of a cluster did during a measurement, from their counters at its ends.
 
 import type { ActivityReport } from "../../../cluster/activity.ts";
+import { sum } from "../../../engines/sum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
 /** One entry for each node, always in the same order; empty if the node has not responded. */
@@ -27,15 +28,11 @@ export function diffNodeCounters(
     });
   if (!isComplete || before.length === 0) return {};
   const diff = (read: (node: NodeCounters[number]) => number | undefined) => {
-    const sum = (nodes: NodeCounters) => {
-      return nodes.reduce((total, node) => total + (read(node) ?? Number.NaN), 0);
-    };
-    const difference = Math.round(sum(after) - sum(before));
+    const sumNodes = (nodes: NodeCounters) => sum(nodes, (node) => read(node) ?? Number.NaN);
+    const difference = Math.round(sumNodes(after) - sumNodes(before));
     return Number.isNaN(difference) ? undefined : Math.max(0, difference);
   };
-  const readRepairs = diff(({ activity }) => {
-    return activity!.members.reduce((sum, member) => sum + member.readRepairs, 0);
-  })!;
+  const readRepairs = diff(({ activity }) => sum(activity!.members, (each) => each.readRepairs))!;
   const cpuNs = diff(({ cpu }) => cpu?.totalNs);
   const engineCpuNs = diff(({ cpu }) => cpu?.engineNs);
   if (cpuNs === undefined) return { readRepairs };

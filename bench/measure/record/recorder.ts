@@ -104,9 +104,7 @@ export class Recorder {
   readonly #names: readonly string[];
   readonly #latency: boolean;
   readonly #openLoop: boolean;
-  readonly #notFoundFails: boolean;
-  readonly #isPart: boolean;
-  readonly #onMeasurement: RecorderOptions["onMeasurement"];
+  readonly #options: RecorderOptions;
   readonly #list: SeriesList;
   /** Series by kind and outcome; the main series of a kind is at its outcome `ok`. */
   readonly #series: (LatencySeries | undefined)[];
@@ -136,11 +134,9 @@ export class Recorder {
   lastError: unknown;
 
   constructor(options: RecorderOptions) {
-    this.#onMeasurement = options.onMeasurement;
+    this.#options = options;
     this.#latency = options.latency;
     this.#openLoop = options.openLoop;
-    this.#notFoundFails = options.notFoundFails;
-    this.#isPart = options.isPart === true;
     this.#isWarmingUp = options.warmup === true;
     this.#startNs = options.startNs;
     this.#measuredFromNs = options.startNs;
@@ -247,7 +243,7 @@ export class Recorder {
     this.#failedNs = 0;
     this.#returns.fill(0);
     this.#measuredFromNs = nowNs;
-    this.#onMeasurement?.();
+    this.#options.onMeasurement?.();
   }
 
   /** Ends the current interval if it is long enough. Call it about ten times per second. */
@@ -336,7 +332,7 @@ export class Recorder {
 
   #encodeOldest(): void {
     const raw = unpackInterval(this.#rawIntervals.shift()!);
-    this.#intervals.push(encodeInterval(raw, this.#isPart));
+    this.#intervals.push(encodeInterval(raw, this.#options.isPart === true));
     if (!raw.warmup) this.#list.addToTotals(raw.series);
   }
 
@@ -365,7 +361,7 @@ export class Recorder {
 
   #getSeriesName(operation: string, outcome: Outcome): string {
     if (outcome === Outcome.ok) return operation;
-    if (outcome === Outcome.notFound && !this.#notFoundFails) return operation;
+    if (outcome === Outcome.notFound && !this.#options.notFoundFails) return operation;
     // As in YCSB, value checks are recorded under one name, whether they pass or fail.
     if (operation === NAMES[ExtraMeasurement.verify]) return operation;
     return toFailureName(operation);

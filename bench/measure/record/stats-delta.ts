@@ -5,6 +5,7 @@
 // absent, never 0.
 
 import { type EngineStats, STATS_COUNTERS } from "../../../engines/engine.ts";
+import { sum } from "../../../engines/sum.ts";
 
 type Counts = Readonly<Record<string, number>>;
 
@@ -34,11 +35,9 @@ function combineStats(before: EngineStats, after: EngineStats, sign: 1 | -1): En
   const read = combineCounts(before.bytesRead, after.bytesRead, sign);
   if (written !== undefined) delta.bytesWritten = written;
   if (read !== undefined) delta.bytesRead = read;
-  const writeRatio = computeAmplification(sumCounts(written), delta.userBytesWritten);
-  const readRatio = computeAmplification(
-    sumCounts(read, CLIENT_READ_CATEGORIES),
-    delta.userBytesRead,
-  );
+  const clientReads = CLIENT_READ_CATEGORIES.flatMap((name) => read?.[name] ?? []);
+  const writeRatio = computeAmplification(Object.values(written ?? {}), delta.userBytesWritten);
+  const readRatio = computeAmplification(clientReads, delta.userBytesRead);
   if (writeRatio !== undefined) delta.writeAmplification = writeRatio;
   if (readRatio !== undefined) delta.readAmplification = readRatio;
   return delta;
@@ -52,21 +51,7 @@ function combineCounts(before: Counts | undefined, after: Counts | undefined, si
   return Object.fromEntries(counts);
 }
 
-/**
- * Sums the counts with these names (default: all). Returns undefined if none of them is present.
- */
-function sumCounts(counts: Counts | undefined, names?: readonly string[]): number | undefined {
-  if (counts === undefined) return undefined;
-  const selected = Object.keys(counts).filter((name) => names?.includes(name) ?? true);
-  if (selected.length === 0) return undefined;
-  return selected.reduce((sum, name) => sum + counts[name]!, 0);
-}
-
-/** Returns undefined if either count is unknown, or clients transferred no bytes. */
-function computeAmplification(
-  bytes: number | undefined,
-  userBytes: number | undefined,
-): number | undefined {
-  if (bytes === undefined || userBytes === undefined || userBytes <= 0) return undefined;
-  return bytes / userBytes;
+/** Returns undefined if the bytes are unknown, or clients transferred none. */
+function computeAmplification(bytes: readonly number[], userBytes = 0): number | undefined {
+  return bytes.length === 0 || userBytes <= 0 ? undefined : sum(bytes) / userBytes;
 }

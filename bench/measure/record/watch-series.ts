@@ -226,7 +226,7 @@ export class SampleSeries {
       this.#nextNs = Number.POSITIVE_INFINITY;
       return undefined;
     }
-    const atMs = Math.max(0, Math.round((nowNs - this.#rowStartNs) / 1e3) / 1e3);
+    const atMs = Math.max(0, toMilliseconds(nowNs - this.#rowStartNs));
     this.#samples.push({ atMs, stats: { ...extractNumericStats(stats), ...readUsage() } });
     if (this.#samples.length > SAMPLES_MAX) {
       this.#samples = this.#samples.filter((_, i) => i % 2 === 0);
@@ -242,7 +242,7 @@ export class SampleSeries {
   }
 
   end(): { readonly samples: RowSample[]; readonly costMs: number } {
-    return { samples: this.#samples, costMs: Math.round(this.#costNs / 1e3) / 1e3 };
+    return { samples: this.#samples, costMs: toMilliseconds(this.#costNs) };
   }
 }
 
