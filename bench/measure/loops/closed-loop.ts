@@ -87,8 +87,7 @@ export class ClosedLoop implements OperationLoop {
   #roundEndNs = -0;
   #stopping = false;
   #finished = 0;
-  #resolve: (() => void) | undefined;
-  #reject: ((error: unknown) => void) | undefined;
+  readonly #ended = Promise.withResolvers<void>();
 
   constructor(options: LoopOptions, rateTime?: ClosedRateTime) {
     const count = options.clients.length;
@@ -148,11 +147,8 @@ export class ClosedLoop implements OperationLoop {
   }
 
   run(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-      this.#scheduler.begin();
-    });
+    this.#scheduler.begin();
+    return this.#ended.promise;
   }
 
   readonly #runRounds = (): void => {
@@ -160,7 +156,7 @@ export class ClosedLoop implements OperationLoop {
       if (this.#queue === undefined) this.#sendRounds();
       else this.#sendQueuedRounds(this.#queue);
     } catch (error) {
-      this.#reject?.(error);
+      this.#ended.reject(error);
     }
   };
 
@@ -197,8 +193,8 @@ export class ClosedLoop implements OperationLoop {
   #end(): void {
     if (this.#waiting.outstanding > 0) return;
     this.#sleeping.cancelAll();
-    if (this.#target.fatal !== undefined) this.#reject?.(this.#target.fatal);
-    else this.#resolve?.();
+    if (this.#target.fatal !== undefined) this.#ended.reject(this.#target.fatal);
+    else this.#ended.resolve();
   }
 
   /** The tight loop for a single client. Returns the last reading of the clock. */
@@ -393,7 +389,7 @@ export class ClosedLoop implements OperationLoop {
         this.#record(client, result);
       }
     } catch (error) {
-      this.#reject?.(error);
+      this.#ended.reject(error);
     }
     if (queue === undefined) {
       this.#scheduler.wake();

@@ -97,8 +97,7 @@ export class OpenLoop implements OperationLoop {
   #stopping = false;
   #finished = 0;
   #backlog = 0;
-  #resolve: (() => void) | undefined;
-  #reject: ((error: unknown) => void) | undefined;
+  readonly #ended = Promise.withResolvers<void>();
 
   constructor(options: OpenLoopOptions) {
     const count = options.clients.length;
@@ -155,11 +154,8 @@ export class OpenLoop implements OperationLoop {
   }
 
   run(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-      this.#step();
-    });
+    this.#step();
+    return this.#ended.promise;
   }
 
   readonly #step = (): void => {
@@ -168,7 +164,7 @@ export class OpenLoop implements OperationLoop {
     try {
       this.#sendDue();
     } catch (error) {
-      this.#reject?.(error);
+      this.#ended.reject(error);
     }
   };
 
@@ -284,7 +280,7 @@ export class OpenLoop implements OperationLoop {
         }
       }
     } catch (error) {
-      this.#reject?.(error);
+      this.#ended.reject(error);
     }
     this.#wake();
   };
@@ -328,8 +324,8 @@ export class OpenLoop implements OperationLoop {
     const fatal = this.#target.fatal;
     if (dueNs === Number.POSITIVE_INFINITY || fatal !== undefined) {
       if (this.#waiting.outstanding > 0) return;
-      if (fatal !== undefined) this.#reject?.(fatal);
-      else if (this.#sleeping.size === 0) this.#resolve?.();
+      if (fatal !== undefined) this.#ended.reject(fatal);
+      else if (this.#sleeping.size === 0) this.#ended.resolve();
       return;
     }
     const waitNs = dueNs - nowNs;

@@ -36,8 +36,6 @@ export interface Dispatch {
   readonly newestDueNs?: number;
   /** Whether the client's operation is a delete that stands for an expiry. Default: false. */
   isExpiry?(client: number): boolean;
-  /** Number of operations taken so far. */
-  readonly taken: number;
   /** Number of operations that are due at `nowNs` but were not taken. */
   backlog(nowNs: number): number;
 }
@@ -81,7 +79,7 @@ export class SharedQueue implements Dispatch {
   readonly #free: ClientQueue;
   readonly #isPool: boolean;
   #nextNs: number;
-  taken = 0;
+  #taken = 0;
 
   /**
    * @param limit total number of operations; Infinity if unlimited
@@ -102,8 +100,8 @@ export class SharedQueue implements Dispatch {
 
   take(): number {
     const client = this.#isPool ? this.#free.takeLast() : this.#free.take();
-    this.taken++;
-    this.#nextNs = this.taken < this.#limit ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
+    this.#taken++;
+    this.#nextNs = this.#taken < this.#limit ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     return client;
   }
 
@@ -116,7 +114,7 @@ export class SharedQueue implements Dispatch {
     let count = 0;
     while (this.#nextNs <= nowNs) {
       count++;
-      const hasMore = this.taken + count < this.#limit;
+      const hasMore = this.#taken + count < this.#limit;
       this.#nextNs = hasMore ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     }
     return count;
@@ -132,7 +130,6 @@ export class ClientSchedules implements Dispatch {
   /** A binary heap of free clients with remaining operations, ordered by their next due time. */
   readonly #heap: Int32Array;
   #heapCount = 0;
-  taken = 0;
 
   /**
    * @param startNs due time of each client's first operation.
@@ -158,7 +155,6 @@ export class ClientSchedules implements Dispatch {
     this.#heapCount--;
     if (this.#heapCount > 0) this.#siftDown(this.#heap[this.#heapCount]!);
     this.#sent[client] = this.#sent[client]! + 1;
-    this.taken++;
     return client;
   }
 

@@ -35,7 +35,6 @@ interface ReplayOptions extends ExpiryOptions {
 export class TraceReplay implements Dispatch {
   /** Each generates the operation that this schedule has assigned to its client. */
   readonly clients: readonly WorkloadClient[];
-  taken = 0;
   readonly #trace: OperationTrace;
   readonly #timesUs: Float64Array;
   readonly #options: ReplayOptions;
@@ -184,7 +183,6 @@ export class TraceReplay implements Dispatch {
   }
 
   #countSent(client: number): number {
-    this.taken++;
     if (this.isExpiry(client)) this.#sentDeletes++;
     else this.#sentOperations++;
     return client;
