@@ -52,11 +52,14 @@ export async function readBack(
     if (scanLimitMax === 0 || i >= KEYS_MIN) continue;
     // In a large store few rows are sampled keys, so the others are compared with a second scan
     // that starts one row later, and the last one with a get.
-    const [, ...rows] = await scanEngine(engine, key, Math.min(scanLimitMax, SCAN_ROWS_MAX));
+    const limit = Math.min(scanLimitMax, SCAN_ROWS_MAX);
+    const [, ...rows] = await scanEngine(engine, { gte: key, limit });
     if (rows.length === 0) continue;
     const first = rows[0]!;
     const last = rows.at(-1)!;
-    if (!isDeepStrictEqual(rows, await scanEngine(engine, first.key, rows.length))) {
+    if (
+      !isDeepStrictEqual(rows, await scanEngine(engine, { gte: first.key, limit: rows.length }))
+    ) {
       sample.example ??= "two scans of one range returned different rows";
     }
     const value = await engine.get(last.key);

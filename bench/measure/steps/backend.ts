@@ -55,7 +55,7 @@ export function createEngineDriver(engine: Engine): StepDriver {
       }
       return engine.batch(batch);
     },
-    scan: (request) => readEntries(engine, request),
+    scan: (request) => scanEngine(engine, request),
   };
   return {
     isElsewhere: false,
@@ -65,11 +65,7 @@ export function createEngineDriver(engine: Engine): StepDriver {
   };
 }
 
-export function scanEngine(engine: Engine, gte: Uint8Array, limit: number): Promise<Entry[]> {
-  return readEntries(engine, { gte, limit });
-}
-
-async function readEntries(engine: Engine, request: ScanRequest): Promise<Entry[]> {
+export async function scanEngine(engine: Engine, request: ScanRequest): Promise<Entry[]> {
   const entries: Entry[] = [];
   const cursor = engine.scan(request);
   try {

@@ -61,33 +61,19 @@ export class StepStore {
     this.#lease = lease;
     backend.reset?.();
     return {
-      get: (key) => this.#call(lease, methods.get, borrowKey(key), undefined),
-      getMany: (keys) => {
-        return this.#call(
-          lease,
-          methods.getMany,
-          checkArray("getMany", keys).map(toKey),
-          undefined,
-        );
-      },
+      get: (key) => this.#call(lease, methods.get, borrowKey(key)),
+      getMany: (keys) => this.#call(lease, methods.getMany, checkArray("getMany", keys).map(toKey)),
       put: (key, value, options?: unknown) => {
         if (options !== undefined) refusePutOptions(options);
         return this.#call(lease, methods.put, borrowKey(key), toBytes("a value", value));
       },
-      delete: (key) => this.#call(lease, methods.delete, borrowKey(key), undefined),
-      batch: (writes) => {
-        return this.#call(
-          lease,
-          methods.batch,
-          checkArray("batch", writes).map(toWrite),
-          undefined,
-        );
-      },
+      delete: (key) => this.#call(lease, methods.delete, borrowKey(key)),
+      batch: (writes) => this.#call(lease, methods.batch, checkArray("batch", writes).map(toWrite)),
       scan: (from, limit, options) => {
         checkScan();
         const request = toScanRequest(from, limit, options);
         const method = request.keysOnly ? methods.scanKeys : methods.scan;
-        return this.#call(lease, method, request, undefined);
+        return this.#call(lease, method, request);
       },
     };
   }
@@ -112,13 +98,13 @@ export class StepStore {
     { state }: Lease,
     { send, finish }: Method<First, Second, Result>,
     first: First,
-    second: Second,
+    second?: Second,
   ): Promise<Result> {
     if (state === "succeeded") this.#options.onLateCall();
     if (state !== "open") return NEVER_SETTLED;
     let result: MaybePromise<Result>;
     try {
-      result = send(first, second);
+      result = send(first, second as Second);
     } catch (error) {
       result = Promise.reject(error);
     }

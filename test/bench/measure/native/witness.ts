@@ -15,7 +15,7 @@ export function countReturns({ perOperation }: RunOutcome) {
 }
 
 export async function readContents(engine: Engine): Promise<string[][]> {
-  const entries = await scanEngine(engine, new Uint8Array(0), 1e6);
+  const entries = await scanEngine(engine, { gte: new Uint8Array(0), limit: 1e6 });
   return entries.map(({ key, value }) => [key, value].map((it) => Buffer.from(it).toString("hex")));
 }
 
