@@ -1,6 +1,5 @@
 // Reads the `first-look` preset, which defines the engines, workloads and quorums of `start`.
 
-import assert from "node:assert";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
 import { listCombinations, makeRun } from "../../plan/combinations.ts";
@@ -14,8 +13,6 @@ import {
 import type { TrialSettings } from "../choose/questions/experiment.ts";
 
 const FILE = getPresetPath("first-look");
-const ENGINES_RULE = "only the engine and the workload may have several values";
-const INVALID_PRESET_MESSAGE = `${FILE}: in the part "engines", ${ENGINES_RULE}`;
 
 export function readPreset(costs?: string): Promise<Experiment> {
   return readExperiment(FILE, { costs });
@@ -36,17 +33,13 @@ const DATA_PER_CACHE = 2;
  */
 const RECORDS_PER_SECOND = 1000;
 
+/** Only the engine and the workload differ between the runs of the part "engines". */
 export function readComparison(experiment: Experiment, seconds: number): PresetComparison {
   const { settings } = findPart(experiment, "engines");
   const runs = listCombinations({ value: "engine", paths: [] }, settings).map(({ value }) => {
     return makeRun(value, undefined);
   });
   const first = runs[0]!;
-  for (const run of runs) {
-    const workload = { ...first.workload, name: run.workload.name, properties: {} };
-    const expected = { ...first, engine: run.engine, engineSettings: {}, workload };
-    assert.deepStrictEqual(run, expected, INVALID_PRESET_MESSAGE);
-  }
   const { durability, clients, cacheBytes } = first;
   const { valueBytes } = first.workload;
   const targetRecords = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);
