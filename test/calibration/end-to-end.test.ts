@@ -52,15 +52,12 @@ test("no output prefers one of two identical entries, and the result is publisha
 test.each([1, 2])(
   "a single seed (%i) decides claims against a number, but not between entries",
   async (seed) => {
-    const { claims, err } = await runExperiment({
+    const { claims } = await runExperiment({
       ...IDENTICAL_ENTRIES,
       seed,
       claims: ["one p99 < two", "one p99 < 1 s"],
       workload: { name: "workloada", records: 50, operations: 200, value: 100 },
     });
-    expect(err).toContain(
-      'the claim "one p99 < two" will be undecided: comparing two configurations requires',
-    );
     expect(claims).toMatchObject([
       { verdict: "undecided", reason: expect.stringContaining("a single seed") },
       { verdict: "holds", reason: "with this seed" },

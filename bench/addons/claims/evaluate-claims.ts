@@ -15,7 +15,7 @@ import type { ClaimVerdict, EvaluatedClaim } from "../../../reports/model/claims
 import { describeCase } from "../../../reports/text/claim-text.ts";
 import { type Cell, sortCells } from "./cells.ts";
 import { ClaimChecker, createUndecided, isMaximum, type Outcome } from "./checker.ts";
-import { type Case, listCases } from "./checks.ts";
+import { type Case, type Check, listCases } from "./checks.ts";
 import { type Claim, parseClaim } from "./claim.ts";
 
 /**
@@ -67,25 +67,12 @@ export function countChecks(cases: readonly (readonly Case[])[]): number {
   return Math.max(1, count);
 }
 
-const NO_PARTNER =
+export const NO_PARTNER =
   "no run differs only in the settings that the claim names; name every setting that differs";
 
-/**
- * Returns the reason why the planned runs can never decide a claim; undefined if they might.
- * Comparing two cells (sets of runs with identical settings) requires repeats, even in simulation.
- *
- * @param hasOneSeed whether all runs are in virtual time, without repeats
- */
-export function findUndecidable(text: string, cells: readonly Cell[], hasOneSeed: boolean) {
-  const cases = listCases(parseClaim(text, cells), cells);
-  if (cases.every(({ checks }) => checks.length === 0)) return NO_PARTNER;
-  const checks = cases.flatMap((each) => each.checks);
-  const hasTwoEntries = checks.some(
-    ({ cell, other }) => other !== undefined && other.cell !== cell,
-  );
-  return hasOneSeed && hasTwoEntries
-    ? "comparing two configurations requires `repeat: 3` or more"
-    : undefined;
+/** Returns the checks of all cases of a claim. Throws ClaimError as `evaluateClaims` does. */
+export function listAllChecks(claim: string, cells: readonly Cell[]): Check[] {
+  return listCases(parseClaim(claim, cells), cells).flatMap(({ checks }) => checks);
 }
 
 function evaluateCases(cases: readonly Case[], checker: ClaimChecker) {

@@ -24,9 +24,12 @@ import { hasWorkloadFile } from "../../system/input/workload-file.ts";
 import { createLocalRedactor, shareResult } from "../../system/redaction.ts";
 import { isAttached, isEmbedded, isSimulated } from "../../targets.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
-import { listCases } from "./checks.ts";
-import { parseClaim } from "./claim.ts";
-import { describeRepeatsNeeded, evaluateClaims, findUndecidable } from "./evaluate-claims.ts";
+import {
+  describeRepeatsNeeded,
+  evaluateClaims,
+  listAllChecks,
+  NO_PARTNER,
+} from "./evaluate-claims.ts";
 import { evaluateValidClaims, findClaimError, updateClaims } from "./reevaluate.ts";
 
 export const planClaims: ClaimsEvaluator["planClaims"] = (experiment, plan, warn) => {
@@ -95,18 +98,15 @@ export function checkClaims(
 }
 
 /**
- * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
+ * Returns a warning for each claim that has nothing to compare with. Such a claim is not rejected,
  * because the experiments stored in earlier results must remain runnable.
  */
 function listClaimWarnings({ claims = [] }: Experiment, runs: readonly ExperimentRun[]): string[] {
   const cells = groupIntoCells([], runs);
-  const hasOneSeed = runs.every(({ target, repeat }) => isSimulated(target) && repeat === 1);
-  return claims.flatMap(({ given: { claim } }) => {
-    const reason = findClaimError(claim, cells)
-      ? undefined
-      : findUndecidable(claim, cells, hasOneSeed);
-    return reason === undefined ? [] : [`the claim "${claim}" will be undecided: ${reason}`];
-  });
+  return claims
+    .map(({ given }) => given.claim)
+    .filter((claim) => !findClaimError(claim, cells) && listAllChecks(claim, cells).length === 0)
+    .map((claim) => `the claim "${claim}" will be undecided: ${NO_PARTNER}`);
 }
 
 /**
@@ -118,7 +118,7 @@ function checkSteps(
   cells: readonly Cell[],
   listSteps: (cell: Cell) => readonly string[],
 ): string | undefined {
-  const checks = listCases(parseClaim(claim, cells), cells).flatMap((each) => each.checks);
+  const checks = listAllChecks(claim, cells);
   const sides = checks.flatMap((check) => [check, ...(check.other ? [check.other] : [])]);
   return sides
     .map(
@@ -145,7 +145,7 @@ function explainMissingStep(
 
 /** Returns why a valid claim cannot be made, if it compares runs across the split. */
 function findClaimAcrossSplit(claim: string, cells: readonly Cell[]): string | undefined {
-  const checks = listCases(parseClaim(claim, cells), cells).flatMap((each) => each.checks);
+  const checks = listAllChecks(claim, cells);
   const check = checks.find(({ cell, other }) => other && isAcrossSplit(cell, other.cell));
   if (check === undefined) return undefined;
   const [left, right] = [check.cell, check.other!.cell].map(({ split }) => {

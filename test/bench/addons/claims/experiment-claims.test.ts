@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import {
   checkClaims,
   evaluateExperimentClaims,
+  planClaims,
 } from "../../../../bench/addons/claims/experiment-claims.ts";
 import { evaluateReproduction } from "../../../../bench/addons/claims/reevaluate.ts";
 import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
@@ -35,6 +36,18 @@ test("a stale-read claim about a standalone engine is rejected before it runs", 
   };
   expect(await prepareCheck()).toThrow("a standalone engine has no staleReads");
   expect(await prepareCheck("target: sim")).not.toThrow();
+});
+
+test("a claim that has nothing to compare with gets a warning before it runs", async () => {
+  const lines = [
+    "parts: {a: {engine: lsm, workload: workloada}, b: {engine: hashlog, workload: workloadb}}",
+    "claims: [lsm opsPerSec > hashlog, lsm opsPerSec > 1]",
+  ];
+  const { runs } = await planYamlLines(...lines);
+  const warnings: string[] = [];
+  const plan = { runs, absent: [], engineNames: new Map() };
+  planClaims(parseExperiment(lines.join("\n")), plan, (line) => void warnings.push(line));
+  expect(warnings).toEqual([expect.stringContaining('hashlog" will be undecided: no run differs')]);
 });
 
 /** Creates a result with one simulated run for each given number of stale reads. */
