@@ -13,7 +13,7 @@ import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metr
 import { parseStatement, type Statement } from "../../../reports/analysis/statement.ts";
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
-import { explainBareShare, parseMetricValue } from "../../system/metric-values.ts";
+import { explainBareShare, parseMetricValue } from "../../limits/parse.ts";
 import { explainStepSyntax } from "../../system/step-names.ts";
 import {
   type Cell,

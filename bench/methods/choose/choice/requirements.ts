@@ -42,7 +42,7 @@ import { formatDigits } from "../../../../reports/format.ts";
 import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { LARGE_GROWTH_FACTOR } from "../../../../reports/text/cost-notes.ts";
-import { explainBareShare, parseMetricValue } from "../../../system/metric-values.ts";
+import { explainBareShare, parseMetricValue } from "../../../limits/parse.ts";
 
 export interface Requirement {
   /** The limit as the user wrote it. */

@@ -8,7 +8,7 @@ import {
 import { findMetric, type Metric } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
-import { parseMetricValue } from "../../../system/metric-values.ts";
+import { parseMetricValue } from "../../../limits/parse.ts";
 import { isSpeedMetric } from "../run-set.ts";
 
 export interface MetricRequest {

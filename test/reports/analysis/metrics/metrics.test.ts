@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseMetricValue } from "../../../../bench/system/metric-values.ts";
+import { parseMetricValue } from "../../../../bench/limits/parse.ts";
 import {
   FALSE_READS,
   findMetric,
