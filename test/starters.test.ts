@@ -153,7 +153,7 @@ describe.skipIf(!isInstallEnabled)(
       edit(
         path.join(gateDir, "gated-engine.js"),
         ["// const { Store }", "const { Store }"],
-        ["new Map()", "new Store()"],
+        ["notConnected();", "new Store();"],
       );
       const short = "readrandom --operations 100000000 --warmup 10 --time 0.2s";
       edit(

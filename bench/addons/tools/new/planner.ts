@@ -107,7 +107,6 @@ function planBenchmarkGate(repository: Repository, options: BenchmarkGateOptions
   const flags = [
     ...(format === undefined ? [] : ["--format", format]),
     ...(resultFile === undefined ? [] : ["--result-file", resultFile]),
-    ...["--fail-on", "regressed"],
   ];
   const values = {
     definitions: options.definitions ?? "",

@@ -289,9 +289,7 @@ function planStoreGate(
     run: "npm run gate",
     laterSteps: UPLOAD_STEP,
     guide: "gate.md",
-    notes: hasCustomEngine
-      ? []
-      : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`],
+    notes: hasCustomEngine ? [] : [`The gate fails until you connect your store in ${ADAPTER}.`],
   };
 }
 

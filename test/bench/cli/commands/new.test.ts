@@ -129,7 +129,7 @@ describe("new gate", () => {
     git("init", "--quiet");
     const { exit, out } = await cli("new", "gate", dir, "--from", tarball);
     expect(exit).toBe(0);
-    expect(out).toContain("The gate measures a placeholder Map until");
+    expect(out).toContain("The gate fails until");
     writeFiles(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
     writeFiles(dir, { "results/gate-flame-graph.html": "" });
     const names = [".gitignore", "README.md", "gate.sh", "gated-engine.js", "package-lock.json"];
@@ -161,7 +161,7 @@ describe("new gate", () => {
     ['{ "type": "module" }', undefined, "module", "export const engine ="],
     ['{ "type": "module" }', "commonjs", "commonjs", "exports.engine ="],
   ] as const)(
-    "package.json %s with --type %s gives a working %s adapter",
+    "package.json %s with --type %s gives a %s adapter that works once it has a store",
     (text, type, expectedType, line) => {
       const dir = createRepository({ "package.json": text });
       for (const file of createGate(dir, { type }).files)
@@ -172,7 +172,13 @@ describe("new gate", () => {
       const args = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
       const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
       const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
-      const out = execFileSync(process.execPath, [...args, ...size], options);
+      const measure = () => execFileSync(process.execPath, [...args, ...size], options);
+      expect(measure).toThrow("does not call your store yet");
+      const adapter = read(dir, "perf-gate/gated-engine.js");
+      writeFiles(dir, {
+        "perf-gate/gated-engine.js": adapter.replace("notConnected();", "new Map();"),
+      });
+      const out = measure();
       expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
     },
   );
@@ -260,7 +266,7 @@ describe("new gate for a project's own benchmark", () => {
     expect(args).toEqual([
       ...["gate", "ab", "--build", expect.stringContaining('-run "^$" ./...')],
       ...["--command", expect.stringContaining("-bench . -benchmem -benchtime 150ms ./...")],
-      ...["--format", "go", "--fail-on", "regressed", "--runs", "6"],
+      ...["--format", "go", "--runs", "6"],
     ]);
     expect(searchPath).toBe("/my tools:/usr/bin:/bin");
     expect(setup).toEqual([{ uses: "actions/setup-go@v6", with: { "go-version-file": "go.mod" } }]);
@@ -446,7 +452,7 @@ describe("new gate for a project's own benchmark", () => {
     async (command) => {
       const flags = ["--command", command, "--format", "ycsb", "--result-file", "my out"];
       const { args, setup } = await generate(GO, ...flags);
-      expect(args.slice(2, -4)).toEqual(["--build", "true", ...flags]);
+      expect(args.slice(2, -2)).toEqual(["--build", "true", ...flags]);
       expect(setup).toMatchObject([{ uses: "actions/setup-go@v6" }]);
     },
   );
@@ -460,13 +466,21 @@ describe("new gate for a project's own benchmark", () => {
     { "package.json": "{}", "node_modules/a/a.js": TINYBENCH, "a.bench.ts": OLD_SUITE },
   ])("writes the gate of a store, and mentions --command, for %j", async (files) => {
     const { flag, out } = await generate(files);
-    expect([flag("--command"), flag("--metrics")]).toEqual([undefined, "opsPerSec,p99"]);
+    expect([flag("--command"), flag("--"), flag("--fail-on")]).toEqual([
+      undefined,
+      "engines",
+      undefined,
+    ]);
     expect(out).toMatch(/Found no benchmark .* --command/);
   });
 
   test.each(["--engine=mine.js", "--type=module"])("%s gates a store all the same", async (arg) => {
     const { flag, out } = await generate({ ...GO, "mine.js": "" }, arg);
-    expect([flag("--command"), flag("--metrics")]).toEqual([undefined, "opsPerSec,p99"]);
+    expect([flag("--command"), flag("--"), flag("--fail-on")]).toEqual([
+      undefined,
+      "engines",
+      undefined,
+    ]);
     expect(out).not.toContain("Found");
   });
 });

@@ -7,6 +7,5 @@ cd "$(dirname "$0")/.."
 build={{build}}
 
 {{launcher}}
-# With these sizes, even two full rounds end within ten minutes, without the builds.
-ringbench gate ab --build "$build" --metrics opsPerSec,p99 --fail-on regressed --runs 12 "$@" -- \
+ringbench gate ab --build "$build" "$@" -- \
   engines --engines {{engine}} --benchmarks readrandom,overwrite --records 100000 --time 1s

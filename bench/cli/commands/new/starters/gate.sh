@@ -9,5 +9,5 @@ build={{build}}
 engine={{engine}}
 
 {{launcher}}
-ringbench gate ab --build "$build" --metrics opsPerSec,p99 --fail-on regressed "$@" -- \
+ringbench gate ab --build "$build" "$@" -- \
   engines --engines "$engine" --benchmarks fillrandom,readrandom --records 20000
