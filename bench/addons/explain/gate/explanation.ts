@@ -12,6 +12,7 @@ import path from "node:path";
 import { formatDuration } from "../../../../reports/format.ts";
 import type { GateExplanation, GateSuspect } from "../../../../reports/model/commands/gate.ts";
 import { systemTimer } from "../../../measure/time/timer.ts";
+import { hasFlag } from "../../../methods/gate/alternation/run-length.ts";
 import { addTimeLimit } from "../../../methods/gate/alternation/shared-core.ts";
 import type { VersionCommands } from "../../../methods/gate/prepare-ab-test.ts";
 import { ProfileSampler } from "./profile-sampler.ts";
@@ -71,6 +72,15 @@ export async function explainVersions(options: ExplanationOptions): Promise<Expl
   }
 }
 
+const LENGTH_FLAG = /^--(?:operations|time)(?:=|$)/;
+
+/** Replaces the length that the user or the gate chose for measuring with one for a profile. */
+function extendRuns(args: readonly string[]): readonly string[] {
+  const isLength = (arg: string, index: number) =>
+    LENGTH_FLAG.test(arg) || ["--operations", "--time"].includes(args[index - 1]!);
+  return addTimeLimit(args.filter((arg, index) => !isLength(arg, index)));
+}
+
 class Investigation {
   readonly #options: ExplanationOptions;
   readonly #signal: AbortSignal;
@@ -118,12 +128,12 @@ class Investigation {
     const sampler = this.#createSampler(true);
     await this.#sample(sampler, 1, PAIRS);
     const { base, head } = this.#versions;
-    if (sampler.problems.length === 0 || addTimeLimit(head.args) === head.args) return sampler;
+    const canExtend = head.args[0] === "engines" && !hasFlag(head.args, "trace");
+    if (!sampler.hasShortRuns || !canExtend) return sampler;
     this.#versions = {
-      base: { ...base, args: addTimeLimit(base.args) },
-      head: { ...head, args: addTimeLimit(head.args) },
+      base: { ...base, args: extendRuns(base.args) },
+      head: { ...head, args: extendRuns(head.args) },
     };
-    this.#notes.push("The runs were too short for a profile, so they were extended to a second.");
     return this.#createSampler(true);
   }
 

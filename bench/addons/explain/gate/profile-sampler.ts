@@ -24,6 +24,7 @@ export class ProfileSampler {
   /** For each label, why a run has no profile. */
   readonly #problems = new Map<string, string>();
   #pairCount = 0;
+  #hasShortRuns = false;
 
   constructor(options: SamplerOptions) {
     this.#options = options;
@@ -31,6 +32,11 @@ export class ProfileSampler {
 
   get pairCount(): number {
     return this.#pairCount;
+  }
+
+  /** Whether a run had too few samples for a reliable profile, or for any. */
+  get hasShortRuns(): boolean {
+    return this.#hasShortRuns;
   }
 
   /**
@@ -63,7 +69,8 @@ export class ProfileSampler {
     }
     this.#pairCount++;
     for (const [side, explanations] of pair) {
-      for (const { label, profile, counters, notes } of explanations) {
+      for (const { label, profile, counters, notes, operationsNeeded } of explanations) {
+        if (operationsNeeded !== undefined) this.#hasShortRuns = true;
         if (profile === undefined) {
           this.#problems.set(label, notes.join(" "));
           continue;
