@@ -32,8 +32,8 @@ inputs:
     description: The metrics to check, such as "p99 < 5 ms, opsPerSec within 3 %". If empty, the default metrics are checked.
     default: ""
   runs:
-    description: The maximum number of runs per version and round.
-    default: "20"
+    description: The maximum number of runs per version and round. If empty, it is 20, and up to 60 if noise would fail the job.
+    default: ""
   together:
     description: If true, both versions run at once on one core, unless that distorts a metric. By default they alternate as finely as both can. It has no effect with `benchmark`.
     default: "false"
@@ -41,8 +41,11 @@ inputs:
     description: If true, a regression is explained by profiling both versions, and a flame graph is uploaded as an artifact. It has no effect with `benchmark`.
     default: "true"
   fail-on:
-    description: The verdict that fails the job. Use "regressed"; "insufficient" to also fail when the runs allow no verdict; or "inconclusive" to fail unless a slowdown is ruled out for every metric.
-    default: regressed
+    description: The verdict that fails the job. With "insufficient", a slowdown must be ruled out for the main metric of each benchmark, and for those in `metrics`. With "inconclusive", it must be for every metric. With "regressed", only a proven slowdown fails.
+    default: insufficient
+  allow-removed:
+    description: If true, the job passes although the change lacks a benchmark of its base. A crash may look the same.
+    default: "false"
   bencher-json:
     description: A file to which the results are written in the JSON format of Bencher.
     default: ""
@@ -110,6 +113,7 @@ runs:
         TOGETHER: ${{ inputs.together }}
         EXPLAIN: ${{ inputs.explain }}
         FAIL_ON: ${{ inputs.fail-on }}
+        ALLOW_REMOVED: ${{ inputs.allow-removed }}
       run: |
         set -f
         if [ -n "$BENCHMARK" ] && [ -n "$COMMAND" ] && [ "$COMMAND" != "$DEFAULT_COMMAND" ]; then
@@ -134,7 +138,9 @@ runs:
         fi
         # Without a base, the gate uses the merge base with the default branch.
         [ -z "${DEFAULT_BRANCH:-}" ] || git remote set-head origin "$DEFAULT_BRANCH" 2>/dev/null || true
-        set -- --base "$BASE" --runs "$RUNS" --fail-on "$FAIL_ON" --junit gate.xml
+        set -- --base "$BASE" --fail-on "$FAIL_ON" --junit gate.xml
+        [ -z "$RUNS" ] || set -- "$@" --runs "$RUNS"
+        [ "$ALLOW_REMOVED" != true ] || set -- "$@" --allow-removed
         [ -z "$METRICS" ] || set -- "$@" --metrics "$METRICS"
         [ -z "$BUILD" ] || set -- "$@" --build "$BUILD"
         [ -z "$FORMAT" ] || set -- "$@" --format "$FORMAT"
@@ -151,7 +157,8 @@ runs:
         fi
         # The build and the benchmark inherit this environment, and may read variables of these names.
         unset BASE BEFORE GROUP_BASE DEFAULT_BRANCH BUILD COMMAND DEFAULT_COMMAND BENCHMARK FORMAT \
-          RESULT_FILE SHARED BENCHER_JSON ACTION_JSON METRICS RUNS TOGETHER EXPLAIN FAIL_ON
+          RESULT_FILE SHARED BENCHER_JSON ACTION_JSON METRICS RUNS TOGETHER EXPLAIN FAIL_ON \
+          ALLOW_REMOVED
         "$RUNNER_TEMP/ringbench-node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" gate ab "$@"
     - name: Upload the flame graph
       if: ${{ !cancelled() && steps.gate.outputs.flame-graph != '' }}

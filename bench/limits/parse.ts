@@ -1,4 +1,5 @@
-// Parses the value of a metric as users write it in claims, gates and `--need`.
+// Parses limits and the values of metrics, as users write them in claims, gates and `--need`.
+// reports/analysis/statement.ts has the grammar.
 
 import {
   BYTE_UNITS,
@@ -11,6 +12,32 @@ import {
   type Units,
 } from "../../engines/quantity.ts";
 import type { MetricUnit } from "../../reports/analysis/metrics/metrics.ts";
+import type { Statement } from "../../reports/analysis/statement.ts";
+import type { Limit } from "./evaluate.ts";
+
+type NamedUnit = { readonly name: string; readonly unit: MetricUnit };
+export type Comparison = NonNullable<Statement["limit"]>;
+
+/** Returns the comparison of a statement, where `= 0` is the same as `<= 0`. */
+export function findComparison({ limit, equals = "" }: Partial<Statement>): Comparison | undefined {
+  return /^0\s*%?$/.test(equals) ? { sign: "<", bound: equals, inclusive: true } : limit;
+}
+
+/** Returns an error message if the bound is not a value of the metric. */
+export function parseLimit(comparison: Comparison, metric: NamedUnit): Limit | string {
+  const value = parseMetricValue(comparison.bound, metric);
+  if (typeof value === "string") return value;
+  return {
+    side: comparison.sign === "<" ? "below" : "above",
+    value,
+    isStrict: isStrict(comparison, value),
+  };
+}
+
+/** Nothing is counted below zero, so `errors < 0` can only mean that none must happen. */
+export function isStrict({ sign, inclusive }: Comparison, value: number | undefined): boolean {
+  return !inclusive && !(sign === "<" && value === 0);
+}
 
 const UNITS: Readonly<Record<MetricUnit, Units>> = {
   "ops/s": COUNT_UNITS,
@@ -30,7 +57,7 @@ const UNITS: Readonly<Record<MetricUnit, Units>> = {
  */
 export function parseMetricValue(
   text: string,
-  { name, unit }: { readonly name: string; readonly unit: MetricUnit },
+  { name, unit }: NamedUnit,
   unitAdvice = "",
 ): number | string {
   const isPercent = unit === "share" && text.endsWith("%");
@@ -52,10 +79,7 @@ function parseInUnit(text: string, unit: MetricUnit): number {
 }
 
 /** Returns a warning for a limit such as `staleReads < 1`, whose author probably means 1 %. */
-export function explainBareShare(
-  text: string,
-  { name, unit }: { readonly name: string; readonly unit: MetricUnit },
-): string | undefined {
+export function explainBareShare(text: string, { name, unit }: NamedUnit): string | undefined {
   if (unit !== "share" || !(Number(text) >= 1)) return undefined;
   return `for ${name}, the limit ${text} means ${100 * Number(text)} %; add a percent sign`;
 }

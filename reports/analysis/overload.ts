@@ -17,7 +17,7 @@ export function isOverloaded(row: Row): boolean {
   return loop.backlog === "growing" || (loop.backlog === "too few clients" && target !== "sim");
 }
 
-const KEPT_FRACTION_MIN = 0.95;
+export const KEPT_RATE_FRACTION_MIN = 0.95;
 const POISSON_DEVIATIONS = 4;
 
 /** Decides for rows that have only totals, such as those of embedded engines. */
@@ -26,7 +26,7 @@ function isShortOfRate(row: Row, givenRatePerSec: number) {
   const ratePerSec = getOfferedOpsPerSec(row, givenRatePerSec);
   const isPoisson = loop.kind === "open" && loop.arrivals === "poisson";
   const chance = isPoisson ? POISSON_DEVIATIONS / Math.sqrt(countRowCalls(row)) : 0;
-  if (operations === 0 || opsPerSec >= (KEPT_FRACTION_MIN - chance) * ratePerSec) return false;
+  if (operations === 0 || opsPerSec >= (KEPT_RATE_FRACTION_MIN - chance) * ratePerSec) return false;
   // A growing backlog would have delayed the median operation by half of the excess time.
   const excessNs = 1e9 * operations * (1 / opsPerSec - 1 / ratePerSec);
   const { p50 = 0, max = 0 } = latencyNs ?? {};

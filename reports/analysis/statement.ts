@@ -13,7 +13,7 @@
 export interface Statement {
   /** Everything before the test. */
   readonly subject: string;
-  /** `inclusive` marks `<=` and `>=`. Gates and `--need` pass at their limit in either case. */
+  /** `inclusive` marks `<=` and `>=`. */
   readonly limit?: { readonly sign: "<" | ">"; readonly bound: string; readonly inclusive?: true };
   /** The text after `=`. */
   readonly equals?: string;

@@ -54,6 +54,8 @@ export const baselineSchema = z.object({
       floors: z.record(z.string(), z.array(z.number().positive())).optional(),
       /** The rates that are only lower bounds, because the load generator held up the clients. */
       heldUp: z.array(z.string()).optional(),
+      /** Why a metric cannot meet an upper limit, such as too few operations for a percentile. */
+      limitObstacles: stringRecord.optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
       /** In version 1: the metrics whose revision is at least 2. */

@@ -14,7 +14,10 @@ const caseSchema = z.object({
   reason: z.string().optional(),
   /** The fault that a check found in the store, if that is why the claim is undecided. */
   failedCheck: z.string().optional(),
-  /** The missing input, if that is why the claim is undecided: prediction, partner or metric. */
+  /**
+   * The missing input, if that is why the claim is undecided: prediction, partner, metric or usable
+   * latencies.
+   */
   lacks: z.string().optional(),
 });
 

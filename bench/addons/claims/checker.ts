@@ -4,9 +4,7 @@
 // (cells.ts).
 
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
-import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
-import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
 import {
   type EventCount,
   type Metric,
@@ -33,12 +31,19 @@ import {
 } from "../../../reports/analysis/validity.ts";
 import { formatCount, formatDigits } from "../../../reports/format.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
-import type { Row } from "../../../reports/model/result.ts";
 import {
   describeRunsNeeded,
   WITHIN_MODEL_ERROR,
   WITHIN_OVERHEAD,
 } from "../../../reports/text/comparison-text.ts";
+import {
+  allowForObstacle,
+  decideLimit,
+  estimateForLimit,
+  findRowObstacle,
+  type Limit,
+  readEvidence,
+} from "../../limits/evaluate.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import { isSimulated } from "../../targets.ts";
 import type { Cell } from "./cells.ts";
@@ -101,6 +106,9 @@ export class ClaimChecker {
       const reason = `a single ${unit} cannot show the noise; add repeats`;
       return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
+    const doubt = other === undefined ? findRowObstacle(cell.rows, metric) : undefined;
+    if (doubt && decide(allowForObstacle(interval, doubt), region, allowed) === "undecided")
+      return { ...createUndecided(doubt), lacks: "usable latencies" };
     const worst = findContraryWorstRatio(check, interval);
     if (worst !== undefined)
       interval = [Math.min(interval[0], worst), Math.max(interval[1], worst)];
@@ -160,7 +168,8 @@ export class ClaimChecker {
   }
 
   #estimateValue({ cell, metric, region }: Check): Estimate {
-    const samples = readSamples(cell.rows, metric);
+    const evidence = readEvidence(cell.rows, metric, !Number.isFinite(region.low));
+    const { samples } = evidence;
     const note = hasOneSeed(cell) ? { note: "with this seed" } : {};
     const options = { errorRate: this.#errorRate, noise: this.#poolNoise(metric, [cell]) };
     // Each operation is a sample of a share such as `staleReads`, so one run can decide the claim.
@@ -182,20 +191,12 @@ export class ClaimChecker {
       ];
       return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
     }
-    const { median, max } = computeSpread([...samples.values()])!;
-    // A limit on errors or on a maximum applies to each run, as in the regression gate. Other
-    // claims use the median, as the report's tables do.
-    const isRunLimit = metric.limitsEachRun && !Number.isFinite(region.low);
-    const measured = isRunLimit ? max : median;
+    const { measured, interval } = estimateForLimit(evidence, options);
     if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
-    const [low, high] = estimateInterval(samples, options);
+    if (evidence.worstRun === undefined) return { measured, ...(samples.size > 1 && { interval }) };
     // One run can violate a limit on a maximum, but cannot show that it is met.
-    if (isRunLimit && (samples.size > 1 || metric.count !== undefined || max >= region.high)) {
-      const floor = Math.max(...readFloors(cell.rows, metric));
-      return { measured, interval: [floor, Math.max(high, max)], note: "in the worst run" };
-    }
-    if (samples.size < 2) return { measured };
-    return { measured, interval: [Math.min(low, measured), Math.max(high, measured)] };
+    const canDecide = samples.size > 1 || metric.count !== undefined || measured >= region.high;
+    return { measured, ...(canDecide && { interval, note: "in the worst run" }) };
   }
 
   #estimateRatio({ cell, metric, other }: Check): Estimate {
@@ -292,22 +293,17 @@ function findObstacle({ rows }: Cell, metric: Metric): Outcome | undefined {
   return { ...createUndecided(reason), lacks: "metric" };
 }
 
-/** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */
-const ROUNDING_TOLERANCE = 1e-12;
-
-function decide([low, high]: Interval, region: Region, allowed: Region): ClaimVerdict {
-  const isBelow = (value: number, end: number, orEqual: boolean) => {
-    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING_TOLERANCE;
-    return isEqual ? orEqual : value < end;
+function decide(interval: Interval, region: Region, allowed: Region): ClaimVerdict {
+  const decideEnds = ({ low, high, isOpen: isStrict }: Region) => {
+    const limits: Limit[] = [
+      { side: "above", value: low, isStrict },
+      { side: "below", value: high, isStrict },
+    ];
+    const given = limits.filter(({ value }) => Number.isFinite(value));
+    return given.map((limit) => decideLimit(limit, interval));
   };
-  const isOutside =
-    (Number.isFinite(allowed.low) && isBelow(high, allowed.low, allowed.isOpen)) ||
-    (Number.isFinite(allowed.high) && isBelow(allowed.high, low, allowed.isOpen));
-  if (isOutside) return "fails";
-  const isInside =
-    (!Number.isFinite(region.low) || isBelow(region.low, low, !region.isOpen)) &&
-    (!Number.isFinite(region.high) || isBelow(high, region.high, !region.isOpen));
-  return isInside ? "holds" : "undecided";
+  if (decideEnds(allowed).includes("violated")) return "fails";
+  return decideEnds(region).every((outcome) => outcome === "met") ? "holds" : "undecided";
 }
 
 function measureSlack([low, high]: Interval, region: Region): number {
@@ -326,10 +322,6 @@ function isZeroTest({ low, high }: Region): boolean {
 
 function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] {
   return [...readSamples(cell.rows, metric).values()];
-}
-
-function readFloors(rows: readonly Row[], metric: Metric): number[] {
-  return rows.map((row) => computeFloor(row, metric, metric.read(row)!));
 }
 
 function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {

@@ -13,7 +13,7 @@ import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metr
 import { parseStatement, type Statement } from "../../../reports/analysis/statement.ts";
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
-import { explainBareShare, parseMetricValue } from "../../limits/parse.ts";
+import { explainBareShare, isStrict, parseMetricValue } from "../../limits/parse.ts";
 import { explainStepSyntax } from "../../system/step-names.ts";
 import {
   type Cell,
@@ -98,17 +98,8 @@ export function parseClaim(text: string, cells: readonly Cell[]): Claim {
     throw new ClaimError(`no run matches the combination of ${tokens.join(" and ")}`);
   for (const cell of chosen) checkHasMetric(cell, metric);
   const parsed = parseTest(statement, metric, cells, selectors);
-  if (parsed.kind !== "below" || !parsed.isStrict || !isZero(parsed.bound)) {
-    const warning = explainBareShare(statement.limit?.bound ?? "", metric);
-    return { selectors, metric, test: parsed, ...(warning && { warning }) };
-  }
-  // Earlier releases had no other way to claim that something never happens.
-  const warning = "the value cannot be below 0, so the claim is interpreted as `= 0`";
-  return { selectors, metric, test: { ...parsed, isStrict: false }, warning };
-}
-
-function isZero(bound: Bound): boolean {
-  return bound.kind === "number" && bound.value === 0;
+  const warning = explainBareShare(statement.limit?.bound ?? "", metric);
+  return { selectors, metric, test: parsed, ...(warning && { warning }) };
 }
 
 function parseMetric(name: string): Metric {
@@ -183,7 +174,9 @@ function parseTest(
   }
   if (limit !== undefined) {
     const kind = limit.sign === "<" ? "below" : "above";
-    return { kind, bound: parseBound(limit.bound, metric, cells), isStrict: !limit.inclusive };
+    const bound = parseBound(limit.bound, metric, cells);
+    const value = bound.kind === "number" ? bound.value : undefined;
+    return { kind, bound, isStrict: isStrict(limit, value) };
   }
   if (within?.of !== undefined) {
     const tolerance = parseTolerance(within.tolerance, metric);

@@ -14,6 +14,7 @@ import { listMissingRuns } from "../../../reports/addons/tools/missing-runs.ts";
 import type { ExternalRun } from "../../../reports/addons/tools/reader.ts";
 import { isExternalCost, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
 import { type Metric, OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
+import { findRunObstacle } from "../../limits/evaluate.ts";
 import { createLostRun } from "../../methods/gate/excluded-runs.ts";
 import {
   createMetricLabels,
@@ -148,10 +149,13 @@ function readBenchmark(
       const worstRepeats = printed.flatMap(
         (all) => findWorst({ metricName: metric.name, values: all }) ?? [],
       );
+      const obstacles = usable.flat().map((run) => findRunObstacle(metric, run));
+      const limitObstacle = obstacles.find(Boolean);
       return {
         ...createMetricLabels(name, metric),
         conditions,
         values,
+        ...(limitObstacle && { limitObstacle }),
         ...(varies && { varies, worstRepeats }),
       };
     });

@@ -32,35 +32,21 @@ export const TOOLS_MATCHER: RunMatcher = {
   select(base: ExternalRunSet, head: ExternalRunSet, wanted) {
     const { pairs, notes } = selectPairs(base, head, wanted);
     const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
-    const removed = formatFirstNames(listUnpairedBenchmarks(base, head).removed);
-    const doubts = removed === "" ? [] : [`head lacks ${removed}: ${describeHiddenCrash(head)}`];
     return {
       pairs: [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)],
-      notes: [...doubts, ...notes, ...assumptions],
+      notes: [...notes, ...assumptions],
     };
   },
   listOmissions({ base, head }, gated, wanted) {
-    const unchecked = listUnchecked({ base, head }, gated, wanted, {
-      removal: `only base has it, and ${describeHiddenCrash(head)}`,
-      listDefaults: (metrics) => {
-        const defaults = listExternalDefaults(metrics.map(({ metricName }) => metricName));
-        return metrics
-          .filter(({ metricName }) => defaults.includes(metricName))
-          .map(({ name }) => ({ name, reason: "only base reports it" }));
-      },
+    const unchecked = listUnchecked({ base, head }, gated, wanted, (metrics) => {
+      const defaults = listExternalDefaults(metrics.map(({ metricName }) => metricName));
+      return metrics
+        .filter(({ metricName }) => defaults.includes(metricName))
+        .map(({ name }) => ({ name, reason: "only base reports it" }));
     });
     return { unchecked, unpaired: listUnpairedBenchmarks(base, head) };
   },
 };
-
-/** No format records the benchmarks that were meant to run, so only the user can tell. */
-function describeHiddenCrash(set: RunSet): string {
-  const hint =
-    getOutputFormat(set) === "jmh"
-      ? "run JMH with -foe true, since it otherwise omits a benchmark that throws"
-      : "check that the command does not hide a failure";
-  return `a crash looks the same as a removal; ${hint}`;
-}
 
 function listUnpairedBenchmarks(base: RunSet, head: RunSet): UnpairedBenchmarks {
   const before = indexMetrics(base);

@@ -142,13 +142,17 @@ class AbTest {
       ? ["differences were confirmed in a second round"]
       : [];
     const notes = [...new Set([...rounds.flatMap((round) => round.notes), ...confirmationNotes])];
-    const gaps: Partial<GateEvaluation> = {
-      ...(rounds.some((round) => round.hasLostRuns) && { hasLostRuns: true }),
-      ...(rounds.some((round) => round.hasUnreadParts) && { hasUnreadParts: true }),
-    };
-    const verdict = combineVerdicts(metrics, gaps);
+    const byGap = rounds.flatMap((round) => round.gaps.map((gap) => [gap.name, gap] as const));
+    const gaps = [...new Map(byGap).values()];
     const { rules } = rounds.at(-1)!;
-    return { ...first, metrics, notes, verdict, rules, ...gaps };
+    return {
+      ...first,
+      metrics,
+      notes,
+      gaps,
+      rules,
+      verdict: combineVerdicts(metrics, { gaps, rules }),
+    };
   }
 
   #hasFailed(): boolean {

@@ -49,7 +49,11 @@ export function formatBaseline(set: RunSet): string {
       return revision ? [[metricName, revision]] : [];
     });
     const heldUp = group!.flatMap((runs) => (runs.isHeldUp ? runs.metricName : []));
+    const obstacles = group!.flatMap(({ metricName, limitObstacle }) => {
+      return limitObstacle ? [[metricName, limitObstacle]] : [];
+    });
     const more = {
+      ...(obstacles.length > 0 && { limitObstacles: Object.fromEntries(obstacles) }),
       ...floors,
       ...(heldUp.length > 0 && { heldUp }),
       ...(revisions.length > 0 && { revisions: Object.fromEntries(revisions) }),
@@ -110,6 +114,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
       const floors = group.floors?.[metric.name];
       const revision = group.revisions[metric.name];
       const driverShare = group.driverShares?.[metric.name];
+      const limitObstacle = group.limitObstacles?.[metric.name];
       return [
         {
           ...createMetricLabels(of, metric),
@@ -117,6 +122,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
           values,
           ...(floors?.length === values.length && { floors }),
           ...(driverShare && { driverShare }),
+          ...(limitObstacle && { limitObstacle }),
           ...(group.heldUp?.includes(metric.name) && { isHeldUp: true }),
           ...(revision && { revision }),
           ...(isSliced !== undefined && dependsOnSlices(metric) && { isSliced }),

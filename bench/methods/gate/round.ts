@@ -17,9 +17,10 @@
 // because that cannot raise a false alarm. Decided metrics still count in the correction for the
 // number of metrics.
 //
-// A single benchmark costs little to run, so those that still appear slower at the maximum number
-// of runs get two more analyses. These double the error of a round. Only one side of the two-sided
-// tests is an alarm, so the false alarms still stay within the allowed error.
+// Two kinds of metric get two more analyses at the maximum number of runs: those that would fail
+// the gate only for their noise, and those of another tool that still appear slower, because a
+// single benchmark costs little to run. These analyses double the error of a round. Only one side
+// of the two-sided tests is an alarm, so the false alarms still stay within the allowed error.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
@@ -27,7 +28,10 @@ import {
   computeRegression,
   type GateRules,
   getMinChange,
+  hasOpenLimit,
+  isBlocking,
   type MetricVerdict,
+  needsMoreRuns,
   rulesOutSlowdown,
 } from "./verdict/comparison.ts";
 import {
@@ -47,12 +51,12 @@ const INTERIM_ANALYSES = [
   { runs: 0.8, error: 0.25 },
   { runs: 1, error: 0.5 },
 ];
-/** The further analyses for the metrics of another tool that appear worse. */
+/** The further analyses for the metrics that are open at the maximum number of runs. */
 const EXTRA_ANALYSES = [
   { runs: 2, error: 0.5 },
   { runs: 3, error: 0.5 },
 ];
-/** How many times the maximum number of runs a metric that appears worse may get. */
+/** How many times the maximum number of runs such a metric may get. */
 export const EXTRA_RUNS_FACTOR = EXTRA_ANALYSES.at(-1)!.runs;
 /** The fewest pairs that give an interval at the confidence of the first analysis, by default. */
 export const DECISIVE_RUNS_MIN = 5;
@@ -70,12 +74,13 @@ interface Pair extends Readonly<Record<Side, RunSet>> {
 /**
  * Measures one run of each side; undefined when interrupted.
  *
- * @param step the round, and its number of runs per side after this pair
+ * @param step the round, its number of runs per side after this pair, and whether further runs may
+ *        decide a limit that the last analysis has left open
  * @param undecided the benchmarks that need more runs, if the others may be omitted
  */
 export type MeasurePair = (
   sides: readonly [Side, Side],
-  step: Pick<InterimAnalysis, "round" | "runs">,
+  step: Pick<InterimAnalysis, "round" | "runs"> & { readonly hasOpenLimit?: boolean },
   undecided?: ReadonlySet<string>,
 ) => Promise<Pair | undefined>;
 
@@ -85,6 +90,8 @@ export interface AbTestOptions extends GateEvaluationOptions {
   readonly measure: MeasurePair;
   /** Whether each metric is decided on its own, so that decided benchmarks need not run again. */
   readonly decidesEach?: true;
+  /** Whether a metric that would fail the gate for its noise gets more than `maxRuns` runs. */
+  readonly extendsNoisyMetrics?: boolean;
   /** Why both sides may be one version, in which case no comparison can pass. */
   readonly doubt?: string;
   /** If the versions are interleaved: their rows so far, and how to measure them run by run. */
@@ -131,7 +138,8 @@ export class Round {
   constructor(options: AbTestOptions, plan: RoundPlan) {
     this.#options = options;
     this.#plan = plan;
-    this.#analyses = [...INTERIM_ANALYSES, ...(options.decidesEach ? EXTRA_ANALYSES : [])];
+    const hasExtraRuns = options.decidesEach || options.extendsNoisyMetrics;
+    this.#analyses = [...INTERIM_ANALYSES, ...(hasExtraRuns ? EXTRA_ANALYSES : [])];
     this.#undecided = options.decidesEach && plan.toConfirm && listBenchmarks(plan.toConfirm);
   }
 
@@ -189,7 +197,7 @@ export class Round {
 
   /** Measures until the next analysis or the end of the round. Returns false if interrupted. */
   async runToNextAnalysis(): Promise<boolean> {
-    const { maxRuns, measure, decidesEach, onAnalysis } = this.#options;
+    const { maxRuns, measure, decidesEach, extendsNoisyMetrics, onAnalysis } = this.#options;
     const { alpha, toConfirm, isUnfiltered } = this.#plan;
     const round = toConfirm === undefined ? 1 : 2;
     const runsMin = isUnfiltered ? UNFILTERED_RUNS_MIN : DECISIVE_RUNS_MIN;
@@ -197,23 +205,34 @@ export class Round {
       const count = this.#pairs.length + 1;
       const order = count % 2 === 1 ? SIDES : (["head", "base"] as const);
       const step = { round, runs: count } as const;
-      const pair = await measure(order, step, isUnfiltered ? undefined : this.#undecided);
+      const hasOpenLimit = this.#hasOpenLimit();
+      const pair = await measure(
+        order,
+        { ...step, hasOpenLimit },
+        isUnfiltered ? undefined : this.#undecided,
+      );
       if (pair === undefined) return false;
       this.#pairs.push(pair);
       const analysis = this.#analyses.find(({ runs }) => Math.ceil(runs * maxRuns) === count);
       const isWrong = pair.head.metrics.some(({ wrongWork }) => wrongWork !== undefined);
-      const canDecide = decidesEach ? count >= runsMin : analysis !== undefined;
+      const canDecide = decidesEach ? count >= runsMin : analysis !== undefined || count > maxRuns;
       // The first pair is evaluated too, so that incomparable versions are reported at once.
       if (count > 1 && !canDecide && !isWrong) continue;
       const { error } = analysis ?? this.#analyses[0]!;
       const latest = this.#evaluate(this.#pairs, { ...this.#options.rules, alpha: alpha * error });
       // A wrong result needs no statistics.
       if (!canDecide && !latest.metrics.some(({ head }) => head.wrongWork)) continue;
-      if (decidesEach) this.#decideEach(latest, analysis);
+      if (decidesEach || (extendsNoisyMetrics && count >= maxRuns))
+        this.#decideEach(latest, analysis);
       else this.#decideAll(latest);
       if (analysis !== undefined) onAnalysis?.({ ...step, evaluation: this.evaluation });
       if (analysis !== undefined || this.#isOver) return true;
     }
+  }
+
+  #hasOpenLimit(): boolean {
+    const { metrics = [], rules } = this.#evaluation ?? {};
+    return metrics.some((metric) => hasOpenLimit(metric) && needsMoreRuns(metric, rules!));
   }
 
   #evaluate(pairs: readonly Pair[], rules: GateRules): GateEvaluation {
@@ -248,10 +267,16 @@ export class Round {
   #decideEach(latest: GateEvaluation, analysis: (typeof INTERIM_ANALYSES)[0] | undefined): void {
     const { rules } = latest;
     const hasAllRuns = analysis !== undefined && this.#pairs.length >= this.#options.maxRuns;
+    const { decidesEach, extendsNoisyMetrics } = this.#options;
+    const deservesExtraRuns = (metric: MetricVerdict) => {
+      if (decidesEach && isSuspect(metric, rules)) return true;
+      if (!extendsNoisyMetrics || !hasDirection(metric)) return false;
+      return isBlocking(metric, latest) && needsMoreRuns(metric, rules);
+    };
     this.#evaluation = keepDecisions(latest, this.#decided, (metric) => {
       const decision = decide(metric, rules, analysis !== undefined);
       if (hasAllRuns) {
-        const getsExtraRuns = analysis !== this.#analyses.at(-1) && isSuspect(metric, rules);
+        const getsExtraRuns = analysis !== this.#analyses.at(-1) && deservesExtraRuns(metric);
         return getsExtraRuns ? undefined : (decision ?? metric);
       }
       if (metric.verdict === "regressed") return decision;
@@ -291,9 +316,12 @@ function isSuspect(metric: MetricVerdict, rules: GateRules): boolean {
   const { verdict, ratio, isLimitOnly, isByValue } = metric;
   if (verdict === "regressed" || ratio === undefined || isLimitOnly || isByValue) return false;
   if (metric.extremeRuns !== undefined) return true;
-  // Without a direction both sides of the test are an alarm, which leaves no error to spend.
-  if (getMetric(metric.head).better === undefined) return false;
-  return computeRegression(metric, ratio) >= getMinChange(metric, rules);
+  return hasDirection(metric) && computeRegression(metric, ratio) >= getMinChange(metric, rules);
+}
+
+/** Without a direction both sides of the test are an alarm, which leaves no error to spend. */
+function hasDirection({ head }: MetricVerdict): boolean {
+  return getMetric(head).better !== undefined;
 }
 
 function listBenchmarks(metrics: readonly MetricVerdict[]): Set<string> {
@@ -325,6 +353,8 @@ function decide(
   isAnalysis: boolean,
 ): MetricVerdict | undefined {
   const { verdict, runsNeeded } = metric;
+  if (verdict === "insufficient" && hasOpenLimit(metric))
+    return needsMoreRuns(metric, rules) ? undefined : metric;
   if (metric.isByValue) return metric;
   // More runs cannot fill a gap.
   if (verdict === "insufficient" && metric.gap !== undefined) return metric;
@@ -344,7 +374,8 @@ function canStopEarly(
   if (metrics.some(({ verdict }) => verdict === "regressed")) return true;
   return metrics.every((metric) => {
     if (metric.isIncomparable) return true;
-    if (needsAllRuns(metric)) return false;
+    if (needsAllRuns(metric) || (hasOpenLimit(metric) && needsMoreRuns(metric, rules)))
+      return false;
     if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
     // More runs may still reveal a change, however narrow the interval of a few pairs is.
     if (metric.verdict === "insufficient") return false;

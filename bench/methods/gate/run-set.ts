@@ -49,6 +49,7 @@ import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeGrowth } from "../../../reports/text/cost-notes.ts";
 import { isCritical } from "../../../reports/text/notes.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
+import { findRowObstacle } from "../../limits/evaluate.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { isSimulated } from "../../targets.ts";
 import { checkClientMethods } from "./client-changes.ts";
@@ -134,6 +135,8 @@ export interface MetricRuns extends MetricDefinition {
   readonly floors?: readonly number[];
   /** Whether the values are only lower bounds (metrics/held-up.ts). */
   readonly isHeldUp?: true | undefined;
+  /** Why the values cannot meet an upper limit (bench/limits/evaluate.ts). */
+  readonly limitObstacle?: string | undefined;
   /** From `findDriverShare`. */
   readonly driverShare?: number | undefined;
   /** How the values account for failed operations. Absent if no operation failed. */
@@ -355,7 +358,8 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     const { isHeldUp: _, ...first } = all[0]!;
     const heldUp = isMostlyHeldUp(all) && { isHeldUp: true as const };
     const doubts = { ...late, ...heldUp, ...failed, ...(problem && { problem }) };
-    return { ...first, values, worstRepeats, ...doubts };
+    const { limitObstacle } = all.find((runs) => runs.limitObstacle) ?? {};
+    return { ...first, values, worstRepeats, ...doubts, ...(limitObstacle && { limitObstacle }) };
   });
   const leftOut = sets.flatMap((set) => set.leftOut);
   // Each run would repeat the same parts with other numbers.
@@ -412,11 +416,13 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     const floors = measured.map((row, run) => computeFloor(row, metric, values[run]!));
     const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
     const driverShare = findDriverShare(measured, metric);
+    const limitObstacle = findRowObstacle(measured, metric);
     return {
       ...shared,
       ...createMetricLabels(subject, metric),
       values,
       ...(driverShare && { driverShare }),
+      ...(limitObstacle && { limitObstacle }),
       ...(hasLowerBounds(measured, metric) && { isHeldUp: true as const }),
       ...getDefinition(metric),
       ...(floors.some((floor, run) => floor < values[run]!) && { floors }),

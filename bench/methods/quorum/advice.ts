@@ -1,10 +1,18 @@
 // Recommends the cheapest quorum setting that meets the user's requirements. A "loss" is a failure
 // of replicas or of entire data centres.
 
+import { P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
+import type { Interval } from "../../../reports/analysis/statistics/compare.ts";
 import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
+import {
+  allowForObstacle,
+  decideLimit,
+  findRunObstacle,
+  type LimitOutcome,
+} from "../../limits/evaluate.ts";
 import type { Losses } from "../../stores/cluster/measured-cluster.ts";
 import type { Guarantees } from "./summary.ts";
 
@@ -68,6 +76,8 @@ export type Shortfall =
       readonly of: "reads" | "writes" | "steps";
       readonly ns: number;
       readonly atMost?: number;
+      /** Why the limit is undecided whatever `atMost` is. */
+      readonly obstacle?: string | undefined;
       /** The nodes or data centres that were down during the measurement. */
       readonly without?: readonly string[];
     }
@@ -308,6 +318,7 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
     case "durable":
       return 1;
     case "p99":
+      if (shortfall.obstacle !== undefined) return 0;
       return 1 - getP99LimitNs(shortfall.of, requirements) / (shortfall.atMost ?? shortfall.ns);
     case "staleness": {
       const isRare = shortfall.atMost !== undefined || shortfall.without !== undefined;
@@ -388,11 +399,21 @@ function findSpeedShortfalls(
 
 function findLatencyShortfalls(
   of: "reads" | "writes" | "steps",
-  { p99: ns, p99Interval: [low, atMost] = [ns, ns] }: QuorumRow["readLatencyNs"],
-  limit: number,
+  { p99: ns, p99Interval = [ns, ns], count }: QuorumRow["readLatencyNs"],
+  limitNs: number,
 ): Shortfall[] {
-  if (atMost <= limit) return [];
-  return [{ kind: "p99", of, ns, ...(low <= limit && { atMost }) }];
+  if (limitNs === Number.POSITIVE_INFINITY || count === 0) return [];
+  const obstacle = findRunObstacle(P99, { operations: count });
+  const outcome = decideUpperLimit(limitNs, allowForObstacle(p99Interval, obstacle));
+  if (outcome === "met") return [];
+  return [
+    { kind: "p99", of, ns, ...(outcome === "undecided" && { atMost: p99Interval[1], obstacle }) },
+  ];
+}
+
+/** The flags of `quorum` give the largest value that is allowed. */
+function decideUpperLimit(value: number, interval: Interval): LimitOutcome {
+  return decideLimit({ side: "below", value, isStrict: false }, interval);
 }
 
 function findSurvivalShortfalls(
@@ -433,10 +454,13 @@ function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequiremen
     const fraction = measurement.staleReadFraction;
     // The measured fraction may be low by chance, so the upper end of the interval must meet the
     // limit.
-    const [low, atMost] = measurement.staleReadInterval;
-    if ((isPromised && fraction === 0) || atMost <= staleness) return [];
+    const [, atMost] = measurement.staleReadInterval;
+    const outcome = decideUpperLimit(staleness, measurement.staleReadInterval);
+    if ((isPromised && fraction === 0) || outcome === "met") return [];
     const without = "of" in measurement ? { without: measurement.of } : {};
-    return [{ kind: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
+    return [
+      { kind: "staleness", fraction, ...(outcome === "undecided" && { atMost }), ...without },
+    ];
   });
   const predicted = row.predictedStaleFraction ?? 0;
   if (predicted > Math.max(staleness, row.staleReadInterval[1])) {

@@ -181,5 +181,5 @@ function summarizeLatencies(row: Row, names: readonly string[]): QuorumRow["read
   }
   const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
   const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
-  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
+  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!], count: all.totalCount };
 }

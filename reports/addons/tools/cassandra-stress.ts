@@ -11,6 +11,7 @@
 
 import { describeAmount, describeMix } from "./conditions.ts";
 import {
+  checkRate,
   createLineRefuser,
   type ExternalResults,
   type ExternalRun,
@@ -208,6 +209,8 @@ function listRuns(step: Step, name: string, process: number): ExternalRun[] {
     process,
     labels: step.labels,
     labelSource: "settings" as const,
+    // Early versions of cql-stress print the rate of `-rate fixed=N/s` under its own key.
+    ...checkRate(rate.total, step.labels.get("rate limit") ?? step.labels.get("rate fixed")),
     ...(problem !== undefined && { problem }),
   };
   const rows = summary.get("row rate");
@@ -216,7 +219,8 @@ function listRuns(step: Step, name: string, process: number): ExternalRun[] {
     const values = readLatencies(summary, ({ byOperation }) => byOperation.get(operation));
     if (count === 0 || Object.keys(values).length === 0) return [];
     const work = describeRows((rows?.byOperation.get(operation) ?? Number.NaN) / count, conditions);
-    return { ...common, ...work, name: `${name} ${operation}`, values };
+    const operations = done?.byOperation.get(operation);
+    return { ...common, ...work, name: `${name} ${operation}`, values, operations };
   });
   // A query that finds nothing speeds up the whole mix, however rare it is.
   const found = parts.flatMap(({ foundReads }) => foundReads ?? []);
@@ -224,7 +228,7 @@ function listRuns(step: Step, name: string, process: number): ExternalRun[] {
     ? { conditions, ...(found.length > 0 && { foundReads: Math.min(...found) }) }
     : describeRows((rows?.total ?? Number.NaN) / rate.total, conditions);
   const values = { opsPerSec: rate.total, ...latencies, errors };
-  return [{ ...common, ...work, name, values }, ...parts];
+  return [{ ...common, ...work, name, values, operations: done?.total }, ...parts];
 }
 
 /** A query that returns fewer rows does less work, and is not faster. */

@@ -9,6 +9,7 @@
 //  5. If a benchmark has histograms of several operations, each is a benchmark of its own, such as
 //     `readrandomwriterandom write`. Among many reads, slow writes would not reach a percentile.
 
+import { sum } from "../../sum.ts";
 import {
   computeNativeLatency,
   type NativeHistogram,
@@ -24,6 +25,7 @@ import {
   readWork,
 } from "./db-bench-work.ts";
 import {
+  checkRate,
   createLineRefuser,
   type ExternalResults,
   type ExternalRun,
@@ -203,6 +205,7 @@ class DbBenchReader {
       labels: new Map([...this.#labels, ...this.#ownLabels]),
       labelSource: "settings" as const,
       ...found,
+      ...checkRateLimit(line, this.#labels),
     };
     if (!isWarmup && !this.#isRepeating) this.#ownLabels = [];
     this.#measurements.push({ run, line, threads, histograms: [], isWarmup });
@@ -247,14 +250,35 @@ function toRuns({ run, line, histograms }: Measurement): ExternalRun[] {
   const byOperation = Map.groupBy(used, ({ what }) => what);
   if (byOperation.size <= 1) {
     // The mean of the result line takes precedence, so that --histogram does not change it.
-    return [{ ...run, values: { ...computeNativeLatency(used), ...computeRates(line) } }];
+    return [{ ...run, ...readLatencies(used, computeRates(line)) }];
   }
   // db_bench prints the histograms in the order of a hash table.
   const parts = [...byOperation.keys()].sort().map((operation) => {
-    const values = { ...computeNativeLatency(byOperation.get(operation)!) };
-    return { ...run, name: `${run.name} ${operation}`, filterName: line.name, values };
+    const latencies = readLatencies(byOperation.get(operation)!);
+    return { ...run, name: `${run.name} ${operation}`, filterName: line.name, ...latencies };
   });
   return [{ ...run, values: computeRates(line) }, ...parts];
+}
+
+function readLatencies(histograms: Measurement["histograms"], rates: ExternalRun["values"] = {}) {
+  const values = { ...computeNativeLatency(histograms), ...rates };
+  return {
+    values,
+    ...(histograms.length > 0 && { operations: sum(histograms, ({ count }) => count) }),
+  };
+}
+
+/** The rate in MB/s has one decimal. */
+const BYTES_PER_SEC_ROUNDING = 0.05 * 2 ** 20;
+
+/** A writer beside readers has the write limit too, but its rate is not printed. */
+function checkRateLimit(line: ResultLine, header: ReadonlyMap<string, string>) {
+  const { opsPerSec, bytesPerSec = Number.NaN } = computeRates(line);
+  if (/^(?:fill|overwrite)/.test(line.name))
+    return checkRate(bytesPerSec + BYTES_PER_SEC_ROUNDING, header.get("write rate"));
+  return (
+    /^(?:read|multiread|seek)/.test(line.name) && checkRate(opsPerSec!, header.get("read rate"))
+  );
 }
 
 function computeRates(line: ResultLine): Record<string, number> {

@@ -12,6 +12,7 @@ import {
   TIME,
 } from "../../analysis/metrics/external-metrics.ts";
 import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import { sum } from "../../sum.ts";
 import { listScalars, parseOrRefuse, type Refuse } from "./json-documents.ts";
 import { joinDetails, MachineDetail } from "./machine-details.ts";
 import { createLineError, NS_PER_UNIT, type Reader } from "./reader.ts";
@@ -109,7 +110,17 @@ function readBenchmark(entry: Entry, refuseDocument: Refuse): RepeatedBenchmark 
   const noAgent = ["agent", "none"] as const;
   const labels = new Map([noAgent, ...listScalars(entry, KNOWN_FIELD), ...listArguments(entry)]);
   const conditions = listConditions(entry);
-  return { name, filterName: benchmark, conditions, labels, labelSource: "arguments", processes };
+  const counts = rawDataHistogram.map((fork) => sum(fork.flat(), ([, count]) => count));
+  const sampled = counts.length > 0 && { operations: Math.min(...counts) };
+  return {
+    name,
+    filterName: benchmark,
+    conditions,
+    labels,
+    labelSource: "arguments",
+    processes,
+    ...sampled,
+  };
 }
 
 /** These are in the name, the conditions or the machine, or only set the number of samples. */
@@ -164,8 +175,8 @@ const QUANTILES = { p50: 0.5, p95: 0.95, p99: 0.99, p999: 0.999, max: 1 };
 
 function summarizeSamples(histogram: z.infer<typeof histogramSchema>): Values {
   const sorted = histogram.toSorted(([a], [b]) => a - b);
-  const total = sorted.reduce((sum, [, count]) => sum + count, 0);
-  const mean = sorted.reduce((sum, [time, count]) => sum + time * count, 0) / total;
+  const total = sum(sorted, ([, count]) => count);
+  const mean = sum(sorted, ([time, count]) => time * count) / total;
   const values: Values = { [TIME.name]: mean };
   for (const [metric, quantile] of Object.entries(QUANTILES)) {
     let seen = 0;

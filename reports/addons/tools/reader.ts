@@ -1,5 +1,6 @@
 // The types and errors that the readers of other tools' output share.
 
+import { KEPT_RATE_FRACTION_MIN } from "../../analysis/overload.ts";
 import { ReportError, toShortLine } from "../../model/document.ts";
 import { hasToken, redactName, redactSecrets } from "./secrets.ts";
 
@@ -34,6 +35,10 @@ export interface ExternalRun {
   readonly labelSource?: LabelSource;
   /** The fraction of reads that found their record, if the tool reports it. */
   readonly foundReads?: number;
+  /** The number of latencies behind the percentiles, if the tool reports it. */
+  readonly operations?: number | undefined;
+  /** Whether the tool was asked for a rate, and fell short of it. */
+  readonly hasMissedRate?: true;
   /** Why the values cannot be trusted, such as `12 operations failed`. */
   readonly problem?: string;
 }
@@ -52,6 +57,13 @@ export interface ExternalResults {
 /** Returns a number that the results of one start of the tool share. */
 export function getInvocation({ document, process }: ExternalRun): number {
   return document ?? process;
+}
+
+/** @param requested the tool's setting, which begins with a number; 0 or absent without a rate */
+export function checkRate(reached: number, requested = ""): Pick<ExternalRun, "hasMissedRate"> {
+  return reached < KEPT_RATE_FRACTION_MIN * Number.parseFloat(requested)
+    ? { hasMissedRate: true }
+    : {};
 }
 
 export interface Reader {

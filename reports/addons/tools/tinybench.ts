@@ -14,7 +14,7 @@ import {
   type Refuse,
 } from "./json-documents.ts";
 import type { Reader } from "./reader.ts";
-import { hasVitestFields, latencySchema } from "./vitest.ts";
+import { hasVitestFields, latencySchema, type Measured } from "./vitest.ts";
 
 const ADVICE = "print JSON.stringify(bench.tasks.map(({ name, result }) => ({ name, ...result })))";
 
@@ -36,7 +36,7 @@ export const TINYBENCH: Reader = createJsonReader({
       if (typeof name !== "string") return refuse(`the results have no names; ${ADVICE}`);
       const refuseTask: Refuse = (problem) => refuse(`task ${JSON.stringify(name)}: ${problem}`);
       if (rowName !== undefined) return { name, values: readTableRow(entry, refuseTask) };
-      return { name, values: readTask(entry, refuseTask), labels: readLabels(entry) };
+      return { name, ...readTask(entry, refuseTask), labels: readLabels(entry) };
     });
   },
 });
@@ -55,7 +55,7 @@ function readLabels(task: Fields): Map<string, string> {
   return new Map(fields.filter(([, value]) => !/^-?\d+\.\d+(?:e|$)/.test(value)));
 }
 
-function readTask(task: Fields, refuse: Refuse): JsonRun["values"] {
+function readTask(task: Fields, refuse: Refuse): Measured {
   const result = (task.result ?? task) as Fields;
   const { state = "completed", error, aborted, latency, period } = result;
   if (error !== undefined || state === "errored") {

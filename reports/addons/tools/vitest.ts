@@ -17,6 +17,8 @@ const nanosecondsSchema = z
   .transform((milliseconds) => milliseconds * 1e6)
   .pipe(z.number());
 
+export type Measured = Pick<JsonRun, "values" | "operations">;
+
 /** Converts the latency statistics of tinybench, with which Vitest measures, to metrics. */
 export const latencySchema = z
   .object({
@@ -24,12 +26,15 @@ export const latencySchema = z
     p50: nanosecondsSchema.optional(),
     median: nanosecondsSchema.optional(),
     p99: nanosecondsSchema.optional(),
+    samplesCount: z.number().optional(),
+    sampleCount: z.number().optional(),
   })
-  .transform(({ mean, median, p50 = median, p99 }): JsonRun["values"] => ({
-    time: mean,
-    ...(p50 !== undefined && { p50 }),
-    ...(p99 !== undefined && { p99 }),
-  }));
+  .transform(
+    ({ mean, median, p50 = median, p99, sampleCount, samplesCount }): Measured => ({
+      values: { time: mean, ...(p50 !== undefined && { p50 }), ...(p99 !== undefined && { p99 }) },
+      operations: samplesCount ?? sampleCount,
+    }),
+  );
 
 const OWN_FIELD = /"(?:numTotalTestSuites|assertionResults)"\s*:/;
 /** These identify `--outputJson` only together. A tool that rewrites JSON may reorder them. */
@@ -69,7 +74,7 @@ function readOutputJson(value: unknown, refuse: Refuse): JsonRun[] {
       return {
         name,
         filterName: filterName.join(" "),
-        values: readValues(name, benchmark, refuse),
+        ...readValues(name, benchmark, refuse),
       };
     }),
   );
@@ -124,12 +129,12 @@ function readTest(file: string, test: z.infer<typeof testSchema>, refuse: Refuse
     const measured = benchmark.tasks.filter(({ fromStore }) => !fromStore);
     return measured.map((task) => {
       const name = [...prefix, task.name].join(SEPARATOR);
-      return { name, filterName, values: readValues(name, task.latency, refuse) };
+      return { name, filterName, ...readValues(name, task.latency, refuse) };
     });
   });
 }
 
-function readValues(name: string, latency: unknown, refuse: Refuse): JsonRun["values"] {
+function readValues(name: string, latency: unknown, refuse: Refuse): Measured {
   return parseOrRefuse(latencySchema, latency, (why) => refuse(`${JSON.stringify(name)}: ${why}`));
 }
 

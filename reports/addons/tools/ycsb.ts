@@ -12,6 +12,7 @@
 import { sum } from "../../sum.ts";
 import { describeMix } from "./conditions.ts";
 import {
+  checkRate,
   createLineRefuser,
   type ExternalResults,
   type ExternalRun,
@@ -49,6 +50,7 @@ const STORED_ARGUMENT =
 /** These choose the phase, which the names show, or say only what is printed, and where. */
 const NOT_WORK =
   /^(?:t|load|s|l|dotransactions|label|status.*|exporter|hdrhistogram\..*|measurement\.raw\..*)$/;
+const TARGET = /^(?:-target |target=)/;
 const INTENDED = "Intended-";
 /**
  * Up to this fraction of failed operations, the times of a run are usable: failures are timed
@@ -171,6 +173,7 @@ function listRuns(block: Block, process: number, refuse: RefuseLine): ExternalRu
   const problem = errors > FAILED_FRACTION_MAX * counted ? failures : interruption;
   const prefix = operations.every(([name]) => /^INSERT(?:-|$)/.test(name)) ? "load " : "";
   const mix = prefix === "" ? describeMix(countByOperation(operations)) : [];
+  const target = conditions.findLast((text) => TARGET.test(text))?.replace(TARGET, "");
   const createRun = (name: string, values: ExternalRun["values"]): ExternalRun => ({
     name: prefix + name,
     process,
@@ -178,6 +181,7 @@ function listRuns(block: Block, process: number, refuse: RefuseLine): ExternalRu
     conditions: [...conditions, ...mix],
     labels,
     labelSource: "arguments",
+    ...checkRate(opsPerSec, target),
     ...(foundReads !== undefined &&
       /^(?:OVERALL|(?:Intended-)?READ)$/.test(name) && { foundReads }),
     ...(problem !== undefined && { problem }),
@@ -188,7 +192,10 @@ function listRuns(block: Block, process: number, refuse: RefuseLine): ExternalRu
   );
   return [
     createRun("OVERALL", { opsPerSec, errors }),
-    ...succeeded.map(([name, section]) => createRun(name, readLatencies(section, refuse))),
+    ...succeeded.map(([name, section]) => ({
+      ...createRun(name, readLatencies(section, refuse)),
+      operations: countOperations(section),
+    })),
   ];
 }
 

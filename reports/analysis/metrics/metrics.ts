@@ -10,9 +10,11 @@ import {
   formatSharePercent,
 } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
+import { sum } from "../../sum.ts";
 import { computeSpread } from "../groups.ts";
 import type { Direction } from "../statistics/compare.ts";
 import type { Samples } from "../statistics/noise.ts";
+import { countRowCalls, getKeysPerCall } from "./calls.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
 import { computeCostMetrics, computeEngineCpuNs } from "./costs.ts";
 import { readScaledSize, readSpaceAmplification } from "./disk-size.ts";
@@ -64,6 +66,10 @@ export interface Metric {
    * number of failures. A median would hide that run.
    */
   readonly limitsEachRun?: true;
+  /** For a percentile: with fewer latencies it is merely the slowest, and is usually too low. */
+  readonly samplesMin?: number;
+  /** Returns the number of latencies that `samplesMin` applies to. */
+  countSamples?(row: Row): number;
   /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
   /**
@@ -142,30 +148,39 @@ export function defineLatency(name: Statistic, label: string = name, ...aliases:
   return define({ name, aliases, title: `Latency, ${label}`, unit: "ns", kind: "latency", read });
 }
 
+const P99_SAMPLES_MIN = 100;
+const P999_SAMPLES_MIN = 1000;
+
 /** In an open loop this is the response time, and stores are ranked by it. */
-export const P99 = defineLatency("p99");
+export const P99 = define({
+  ...defineLatency("p99"),
+  samplesMin: P99_SAMPLES_MIN,
+  countSamples: countRowCalls,
+});
+
+function defineP99Of(kind: "reads" | "writes", name: string, title: string): Metric {
+  const countSamples = (row: Row) =>
+    sum(selectOperations(row, kind), ({ operation, count }) => {
+      return Math.ceil(count / getKeysPerCall(row, operation));
+    });
+  const read = (row: Row) => mergeP99([row], kind);
+  return define({ ...P99, name, title, read, countSamples });
+}
+
+function selectOperations({ perOperation }: Row, kind: "reads" | "writes") {
+  const names = kind === "reads" ? READS : WRITES;
+  return perOperation.filter(({ operation }) => names.includes(operation));
+}
 
 const LATENCIES = [
   defineLatency("mean"),
   defineLatency("p50"),
   defineLatency("p95"),
   P99,
-  defineLatency("p999", "p99.9", "p99.9"),
+  define({ ...P99, ...defineLatency("p999", "p99.9", "p99.9"), samplesMin: P999_SAMPLES_MIN }),
   define({ ...defineLatency("max", "slowest"), limitsEachRun: true }),
-  define({
-    name: "readP99",
-    title: "Reads, p99",
-    unit: "ns",
-    kind: "latency",
-    read: (row) => mergeP99([row], "reads"),
-  }),
-  define({
-    name: "writeP99",
-    title: "Writes, p99",
-    unit: "ns",
-    kind: "latency",
-    read: (row) => mergeP99([row], "writes"),
-  }),
+  defineP99Of("reads", "readP99", "Reads, p99"),
+  defineP99Of("writes", "writeP99", "Writes, p99"),
 ];
 
 export const PEAK_MEMORY = define({
@@ -391,17 +406,14 @@ export const METRICS: readonly Metric[] = [
 /** A weight can make a step so rare that its values describe a few operations, not the step. */
 const STEP_SAMPLES_MIN = 20;
 
-/**
- * The metrics that each step has, with their labels and the samples that they need. With fewer
- * samples than these, a percentile is merely the slowest one, and is usually too low.
- */
+/** The metrics that each step has, with their labels and the samples that they need. */
 const STEP_STATISTICS = {
   opsPerSec: { label: "per second", samplesMin: STEP_SAMPLES_MIN },
   mean: { label: "mean", samplesMin: STEP_SAMPLES_MIN },
   p50: { label: "p50", samplesMin: STEP_SAMPLES_MIN },
   p95: { label: "p95", samplesMin: STEP_SAMPLES_MIN },
-  p99: { label: "p99", samplesMin: 100 },
-  p999: { label: "p99.9", samplesMin: 1000 },
+  p99: { label: "p99", samplesMin: P99_SAMPLES_MIN },
+  p999: { label: "p99.9", samplesMin: P999_SAMPLES_MIN },
   max: { label: "slowest", samplesMin: STEP_SAMPLES_MIN },
   errors: { label: "errors", samplesMin: STEP_SAMPLES_MIN },
 } as const;
@@ -557,10 +569,8 @@ function countLostWrites({ staleness }: Row): EventCount | undefined {
 export function mergeP99(rows: readonly Row[], kind: "reads" | "writes"): number | undefined {
   const parts = rows.flatMap((row) => {
     const clock = getRowClock(row);
-    return row.perOperation
-      .filter(
-        (entry) => (kind === "reads" ? READS : WRITES).includes(entry.operation) && entry[clock],
-      )
+    return selectOperations(row, kind)
+      .filter((entry) => entry[clock])
       .map((entry) => ({
         ...entry[clock]!,
         name: entry.operation,

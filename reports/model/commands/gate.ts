@@ -37,6 +37,8 @@ export const gateSchema = z.object({
       adjustedP: z.number(),
       runs: z.object({ base: z.number(), head: z.number() }),
       verdict: verdictSchema,
+      /** Present if the metric has an absolute limit. */
+      limit: z.enum(["met", "violated", "undecided"]).optional(),
       /** Set for a count without noise. It is compared by value, so its p is 1. */
       byValue: z.literal(true).optional(),
       reason: z.string().optional(),

@@ -11,6 +11,8 @@ const latenciesSchema = z.object({
   p999: z.number(),
   /** The 95 % confidence interval of the 99th percentile. */
   p99Interval: intervalSchema.optional(),
+  /** The number of latencies. Earlier releases did not record it. */
+  count: z.int().optional(),
 });
 /**
  * How stale the stale reads were: the time from the first missed write to the start of the read.

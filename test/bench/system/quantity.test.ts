@@ -63,9 +63,9 @@ describe("a rate is parsed, or rejected as ambiguous", () => {
   });
 
   test.each([...RATES, ...RATES_WITH_COMMAS])(
-    "in a requirement: operations > %s",
+    "in a requirement: operations >= %s",
     (text, value) => {
-      const requirements = parseRequirements(`operations > ${text}, memory < 1 GB`);
+      const requirements = parseRequirements(`operations >= ${text}, memory < 1 GB`);
       if (typeof value === "string") {
         expect(requirements).toEqual({ error: expect.stringContaining(value) });
         return;
@@ -156,7 +156,7 @@ test.each([
 
 test("fractions and latencies with three decimals are not ambiguous", () => {
   expect(parseNumber("--skew", "1.000", { min: 0 })).toBe(1);
-  expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
+  expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toMatchObject({ side: "below", value: 5e6 });
   const [requirement] = parseRequirements("p99 < 5.000 ms") as Exclude<
     ReturnType<typeof parseRequirements>,
     { error: string }

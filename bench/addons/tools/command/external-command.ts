@@ -30,7 +30,7 @@ import {
   listCrashLines,
 } from "./crashes.ts";
 import { type PipelineFailure, watchPipelines } from "./pipelines.ts";
-import { type FilteredCommand, filterCommand } from "./tool-filters.ts";
+import { addFailOnError, type FilteredCommand, filterCommand } from "./tool-filters.ts";
 
 export interface ExternalCommand {
   /** A shell command, which runs in the folder of each version. */
@@ -185,7 +185,7 @@ export async function runCommand(
     ...versionEnv,
   };
   try {
-    const command = filter?.command ?? options.command;
+    const command = addFailOnError(filter?.command ?? options.command);
     const watched = watchPipelines(command, path.join(tempDir.path, ".pipelines"));
     const args = ["-c", watched.command];
     const result = await runChild("sh", args, { cwd: dir, env, signal, timeoutMs });

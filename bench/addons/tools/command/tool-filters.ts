@@ -1,4 +1,4 @@
-// Restricts a benchmark command to some of its benchmarks, with the filter of its own tool.
+// Adds flags of its own tool to a benchmark command, mainly to run only some of its benchmarks.
 
 import type { Format } from "../../../../reports/addons/tools/formats.ts";
 import { quoteShellArg } from "../../../../reports/format.ts";
@@ -15,6 +15,8 @@ interface ToolFilter {
   readonly invocation: RegExp;
   listArgs(names: readonly string[], simpleCommand: string): string[];
 }
+
+const JMH_INVOCATION = /(?:^|[\s/])java\s.*\s-rf\s/;
 
 const FILTERS: readonly ToolFilter[] = [
   {
@@ -54,7 +56,7 @@ const FILTERS: readonly ToolFilter[] = [
   {
     // A second pattern would add to those of the command, so all other benchmarks are excluded.
     format: "jmh",
-    invocation: /(?:^|[\s/])java\s.*\s-rf\s/,
+    invocation: JMH_INVOCATION,
     listArgs: (names) => ["-e", `^(?!${createPattern(names)})`],
   },
 ];
@@ -83,6 +85,15 @@ export function filterCommand(
     (text) => Buffer.byteLength(text) < COMMAND_BYTES_MAX && !text.includes("\0"),
   );
   return fits ? result : undefined;
+}
+
+/** By default JMH succeeds if a benchmark throws, and only omits it. It refuses a flag twice. */
+export function addFailOnError(command: string): string {
+  const parts = splitCommand(command).map(({ text, unquoted }) => {
+    const lacksFlag = JMH_INVOCATION.test(unquoted) && !/\s--?foe\b/.test(unquoted);
+    return lacksFlag ? `${text} -foe true ` : text;
+  });
+  return parts.join("");
 }
 
 interface CommandPart {

@@ -23,6 +23,7 @@ import type {
   GateEvaluationOptions,
 } from "../../../methods/gate/verdict/evaluation.ts";
 import { formatEstimate, sortByImportance } from "../../../methods/gate/verdict/evaluation-text.ts";
+import { adviseOnNoise } from "../../../methods/gate/verdict/metric-words.ts";
 import { toFailure } from "../../../run/failure.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
@@ -34,10 +35,10 @@ import { checkBisectBase, evaluateCommit, isErrorOfCommit } from "./bisect.ts";
 import {
   addGateOutputFlags,
   addGateRuleFlags,
-  checkFailOn,
   DEFAULT_GATE_ARGS,
   type OutputFlags,
   parseEvaluationOptions,
+  parseFailOn,
   type RulesFlags,
   reportErrors,
   reportGateEvaluation,
@@ -62,10 +63,13 @@ The command after --, or --command, runs in both versions, each time in a new pr
 ${DEFAULT_GATE_ARGS.join(" ")}.
 Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
+const DEFAULT_RUNS = 20;
+const RUNS_MAX = 1000;
+
 interface AbFlags extends RulesFlags, OutputFlags {
   readonly base?: string;
   readonly head: string;
-  readonly runs: string;
+  readonly runs?: string;
   readonly together?: true;
   readonly bisect?: true;
   readonly explain?: boolean;
@@ -100,9 +104,9 @@ export function createGateAbCommand(context: GateContext, done: (exit: Exit) => 
     .option("--head <version>", "new version", ".")
     .option(
       "--runs <n>",
-      "maximum number of runs per version and round, at least 6; with --command, a benchmark " +
-        "that appears slower gets up to three times as many",
-      "20",
+      "maximum number of runs per version and round, at least 6; with --command, an undecided " +
+        `benchmark gets up to three times as many (default: ${DEFAULT_RUNS}, and up to ` +
+        `${EXTRA_RUNS_FACTOR * DEFAULT_RUNS} if noise would fail the gate)`,
     )
     .option(
       "--together",
@@ -137,7 +141,6 @@ export function createGateAbCommand(context: GateContext, done: (exit: Exit) => 
       };
       if (flags.explain) await requireHook("regressionExplainer", "--explain");
       if (flags.bisect) checkBisectBase(flags.base);
-      checkFailOn(flags);
       const testFlags = parseAbTestFlags(context, flags);
       await saveCommand(context, command);
       try {
@@ -179,20 +182,14 @@ async function compareVersions(
   context: GateContext,
   given: Benchmark,
   flags: AbFlags,
-  { maxRuns, env, evaluationSettings }: ReturnType<typeof parseAbTestFlags>,
+  { maxRuns, extendsNoisyMetrics, env, evaluationSettings }: ReturnType<typeof parseAbTestFlags>,
 ): Promise<Exit> {
   const baseVersion = findBaseVersion({
     given: flags.base ?? "",
     head: flags.head,
     env: process.env,
   });
-  if (baseVersion === undefined) {
-    const message = "nothing to compare with: this commit has no parent";
-    context.warn(message);
-    reportNoVerdict(flags, "skipped", message);
-    writeGithubVerdict("new");
-    return Exit.ok;
-  }
+  if (baseVersion === undefined) return reportFirstCommit(context, flags);
   const { benchmark, settings, notes: sizeNotes } = await sizeBenchmark(given, evaluationSettings);
   const printedNotes = [`base is ${baseVersion.version}, ${baseVersion.reason}`, ...sizeNotes];
   for (const note of printedNotes) context.warn(note);
@@ -213,6 +210,7 @@ async function compareVersions(
     ...abTest,
     rules: { ...settings.rules, ...(isPaired && { isPaired }) },
     maxRuns,
+    extendsNoisyMetrics,
     ...showProgress(abTest, display, maxRuns),
   });
   display.clear();
@@ -221,7 +219,12 @@ async function compareVersions(
     reportNoVerdict(flags, "failure", "the gate was interrupted");
     return Exit.interrupted;
   }
-  const evaluation = { ...found, notes: [...printedNotes, ...notes, ...found.notes], printedNotes };
+  const advice = adviseOnNoise(found, adviseRuns) ?? [];
+  const evaluation = {
+    ...found,
+    notes: printedNotes.concat(notes, found.notes, advice),
+    printedNotes,
+  };
   // A profile does not explain a wrong result.
   const isSlower = found.metrics.some(
     (each) => each.verdict === "regressed" && !each.head.wrongWork,
@@ -238,18 +241,38 @@ async function compareVersions(
   const explanation = included ?? (await explain());
   if (explanation !== undefined) explainer?.printExplanation(context, explanation, flags);
   if (!flags.bisect) return exit;
-  const outcome = evaluateCommit(evaluation, flags.metrics !== undefined);
+  const outcome = evaluateCommit(evaluation);
   context.warn(`bisect: this commit is ${outcome.reason}`);
   return outcome.exit;
 }
 
+function reportFirstCommit(context: GateContext, flags: AbFlags): Exit {
+  const message = "nothing to compare with: this commit has no parent";
+  context.warn(message);
+  reportNoVerdict(flags, "skipped", message);
+  writeGithubVerdict("new");
+  return Exit.ok;
+}
+
+function adviseRuns(runs: number): string {
+  if (runs <= RUNS_MAX) return `--runs ${runs} would probably decide`;
+  return "more runs would hardly decide, so use longer runs or a quieter machine";
+}
+
 function parseAbTestFlags(context: GateContext, flags: AbFlags) {
-  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
+  const maxRuns = parseCount("--runs", flags.runs ?? `${DEFAULT_RUNS}`, { min: 6, max: RUNS_MAX });
+  const mayExceedRuns = flags.runs === undefined || "command" in flags;
+  const extendsNoisyMetrics = parseFailOn(flags) !== "regressed" && mayExceedRuns;
   const env = {
     base: parseEnv("--base-env", flags.baseEnv),
     head: parseEnv("--head-env", flags.headEnv),
   };
-  return { maxRuns, env, evaluationSettings: parseEvaluationOptions(context, flags) };
+  return {
+    maxRuns,
+    extendsNoisyMetrics,
+    env,
+    evaluationSettings: parseEvaluationOptions(context, flags),
+  };
 }
 
 function parseEnv(flag: string, pairs: readonly string[]): Record<string, string> {

@@ -20,20 +20,18 @@ export function checkBisectBase(base = ""): void {
 /**
  * Returns the exit code and the reason for it. One commit that is wrongly called good sends the
  * search astray, so a commit is good only if a slowdown is ruled out.
- *
- * @param hasSelection whether the user named the metrics, so that other benchmarks do not matter
  */
-export function evaluateCommit(
-  evaluation: GateEvaluation,
-  hasSelection: boolean,
-): { readonly exit: Exit; readonly reason: string } {
-  const { verdict, metrics, rules, unpaired } = evaluation;
+export function evaluateCommit(evaluation: GateEvaluation): {
+  readonly exit: Exit;
+  readonly reason: string;
+} {
+  const { verdict, metrics, rules, gaps } = evaluation;
   const skip = (why: string) => ({ exit: Exit.skipCommit, reason: `skipped, because ${why}` });
   if (verdict === "regressed") return { exit: Exit.bad, reason: "bad" };
-  if (verdict === "insufficient" || verdict === "new") return skip(`the verdict is ${verdict}`);
+  if (gaps.length > 0) return skip(gaps[0]!.reason);
+  if (verdict === "new") return skip("the verdict is new");
   const undecided = metrics.find((metric) => metric.verdict === "insufficient");
   if (undecided !== undefined) return skip(`${undecided.name} is inconclusive`);
-  if (!hasSelection && unpaired?.removed.length) return skip("it lacks benchmarks of base");
   if (!metrics.some((metric) => isUnresolved(metric, rules)))
     return { exit: Exit.ok, reason: "good" };
   return skip(

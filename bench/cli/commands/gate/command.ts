@@ -11,15 +11,16 @@ import {
   type RunSet,
 } from "../../../methods/gate/run-set.ts";
 import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
+import { adviseOnNoise } from "../../../methods/gate/verdict/metric-words.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import { createGateAbCommand } from "./ab.ts";
 import { createGateCalibrateCommand } from "./calibrate.ts";
 import {
   addGateOutputFlags,
   addGateRuleFlags,
-  checkFailOn,
   type OutputFlags,
   parseEvaluationOptions,
+  parseFailOn,
   type RulesFlags,
   readRunSet,
   reportErrors,
@@ -38,8 +39,8 @@ Examples:
   $ ringbench gate ab --base main --command "go test -run xxx -bench . ./..."
   $ ringbench gate baseline base.json > baseline.json
 
-Verdicts: regressed (exit 1); improved, unchanged and new (0); insufficient (2: more runs are
-needed). A pass is called inconclusive if a slowdown is not ruled out.
+Verdicts: regressed (exit 1); improved, unchanged and new (0); insufficient (2: a slowdown is
+not ruled out, or a limit is undecided). A default p99 that stays inconclusive does not fail.
 Method, error rates, and use in CI: docs/guides/gate.md.`;
 
 const NOT_INTERLEAVED_NOTE =
@@ -64,7 +65,7 @@ function createCompareCommand(context: GateContext, done: (exit: Exit) => void):
   context.source?.addFlags(command);
   return addGateOutputFlags(addGateRuleFlags(command)).action(
     async (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
-      checkFailOn(flags);
+      parseFailOn(flags);
       const options = parseEvaluationOptions(context, flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
         throw new UsageError(
@@ -77,13 +78,16 @@ function createCompareCommand(context: GateContext, done: (exit: Exit) => void):
         return evaluateRunSets(...redactRunSets(before, after), options);
       });
       const hasNoBase = head === undefined;
-      const needsRuns = evaluation.metrics.some(({ runsNeeded }) => runsNeeded);
-      const advice =
+      const moreRuns =
         findSource(evaluation.head.configuration, context.source)?.moreRunsAdvice ??
         "--repeat adds runs to a result";
+      const advice = adviseOnNoise(
+        evaluation,
+        (runs) => `about ${runs} runs would decide; ${moreRuns}`,
+      );
       const notes = [
         ...evaluation.notes,
-        ...(needsRuns ? [advice] : []),
+        ...(advice === undefined ? [] : [advice]),
         ...(hasNoBase ? [] : [NOT_INTERLEAVED_NOTE]),
       ];
       done(reportGateEvaluation(context, { ...evaluation, notes, hasNoBase }, flags));

@@ -18,6 +18,8 @@ import { type RunSet, toRunSet } from "../../../methods/gate/run-set.ts";
 import { DEFAULT_RULES } from "../../../methods/gate/verdict/comparison.ts";
 import type { GateEvaluationOptions } from "../../../methods/gate/verdict/evaluation.ts";
 import {
+  FAIL_ON_VERDICTS,
+  type FailOn,
   formatGateAnnotations,
   formatGateJunit,
   formatGateMarkdown,
@@ -53,11 +55,6 @@ const EXIT_CODES: Readonly<Record<GateVerdict, Exit>> = {
   new: Exit.ok,
 };
 
-/**
- * Values of `--fail-on`, by increasing severity. The chosen verdict and later ones fail the gate.
- */
-const FAIL_ON_VERDICTS = ["inconclusive", "insufficient", "regressed"] as const;
-
 const MEASURABLE_COMMANDS = ["engines", "run"];
 
 export const DEFAULT_GATE_ARGS: readonly string[] = [
@@ -70,6 +67,7 @@ export interface RulesFlags {
   readonly alpha: string;
   readonly minChange: string;
   readonly allowDifferent?: true;
+  readonly allowRemoved?: true;
 }
 
 export function addGateRuleFlags(command: Command): Command {
@@ -104,6 +102,7 @@ export function parseEvaluationOptions(
     wanted,
     matcher: source,
     allowDifferent: flags.allowDifferent === true,
+    allowRemoved: flags.allowRemoved === true,
   };
 }
 
@@ -169,15 +168,11 @@ export function addGateOutputFlags(command: Command): Command {
       "regressed, insufficient, or inconclusive (the strictest)",
       "insufficient",
     )
+    .option("--allow-removed", "pass although head lacks a benchmark of base")
     .option("--json", "print the result as one JSON document");
 }
 
-/** Checks the flag before a long measurement. */
-export function checkFailOn(flags: OutputFlags): void {
-  parseFailOn(flags);
-}
-
-function parseFailOn({ failOn }: OutputFlags): string {
+export function parseFailOn({ failOn }: OutputFlags): FailOn {
   return parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
 }
 
@@ -200,15 +195,14 @@ export function reportGateEvaluation(
   context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
   appendSummary(flags, formatGateMarkdown(evaluation));
   const failOn = parseFailOn(flags);
-  const isStrict = failOn === "inconclusive";
-  if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation, isStrict));
+  if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation, failOn));
   context.source?.exportRuns(evaluation.head, flags);
   if (process.env.GITHUB_ACTIONS === "true") {
     for (const line of formatGateAnnotations(evaluation)) context.stderr.write(`${line}\n`);
   }
   writeGithubVerdict(evaluation.verdict);
   const isOpen = evaluation.verdict !== "regressed" && document.inconclusive.length > 0;
-  if (isStrict && isOpen) return Exit.inconclusive;
+  if (failOn === "inconclusive" && isOpen) return Exit.inconclusive;
   const isPassed = evaluation.verdict === "insufficient" && failOn === "regressed";
   return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
 }

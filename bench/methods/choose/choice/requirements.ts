@@ -1,14 +1,11 @@
 // Parses and checks `--need "read p99 < 1 ms, memory < 500 MB"`: the limits that an engine must
 // meet to be recommended.
 //
-// Each trial is one sample. The verdict is "kept" if the entire confidence interval of the samples
-// is within the limit, "broken" if it is entirely outside, and "undecided" otherwise. A single
-// trial breaks an upper limit on a metric that has `limitsEachRun`. Trials are too short for the
-// tail of the latencies, so only a sustained run can meet a limit on it. No limit on a speed or a
-// size is met if that run violates it.
+// Each trial is one sample for bench/limits/evaluate.ts. Trials are too short for the tail of the
+// latencies, so only a sustained run can meet a limit on it. No limit on a speed or a size is met
+// if that run violates it.
 
 import { toTrialsNeeded } from "../../../../reports/analysis/choice/ordering.ts";
-import { HELD_UP } from "../../../../reports/analysis/metrics/held-up.ts";
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
@@ -24,25 +21,16 @@ import {
   PEAK_MEMORY,
   REOPEN,
   readMedian,
-  readSamples,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
-import {
-  countRunsNeeded,
-  DEFAULT_ERROR_RATE,
-  estimateInterval,
-} from "../../../../reports/analysis/statistics/compare.ts";
-import {
-  areAllPositive,
-  computeSampleVariance,
-} from "../../../../reports/analysis/statistics/noise.ts";
-import { geometricMean } from "../../../../reports/analysis/statistics/ranking.ts";
+import { DEFAULT_ERROR_RATE } from "../../../../reports/analysis/statistics/compare.ts";
 import { describeUncountedMetric, findProblem } from "../../../../reports/analysis/validity.ts";
 import { formatDigits } from "../../../../reports/format.ts";
 import type { EvaluatedRequirement } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { LARGE_GROWTH_FACTOR } from "../../../../reports/text/cost-notes.ts";
-import { explainBareShare, parseMetricValue } from "../../../limits/parse.ts";
+import { evaluateLimit, type Limit, readEvidence } from "../../../limits/evaluate.ts";
+import { explainBareShare, findComparison, parseLimit } from "../../../limits/parse.ts";
 
 export interface Requirement {
   /** The limit as the user wrote it. */
@@ -100,9 +88,8 @@ export function parseRequirements(
 
 /** Parses one requirement, or returns the reason why it is invalid. */
 function parseRequirement(text: string): Requirement | string {
-  const { subject = "", limit: compared, equals, within } = parseStatement(text) ?? {};
-  const isZero = equals !== undefined && /^0\s*%?$/.test(equals);
-  const condition = isZero ? ({ sign: "<", bound: equals } as const) : compared;
+  const { subject = "", within, ...test } = parseStatement(text) ?? {};
+  const condition = findComparison(test);
   const metric = findLimitedMetric(subject);
   // Without a comparison, "p99 fast" would be reported as an unknown metric.
   const withoutLastWord = text.trim().replace(/\s+\S+$/, "");
@@ -117,7 +104,7 @@ function parseRequirement(text: string): Requirement | string {
   if (condition === undefined || within !== undefined)
     return "expected <, <=, > or >= followed by one value, or = 0";
   const bound = condition.bound.replace(/\s+/g, "");
-  const limit = parseMetricValue(bound, { name: subject, unit: metric.unit });
+  const limit = parseLimit({ ...condition, bound }, { name: subject, unit: metric.unit });
   if (typeof limit === "string") return limit;
   // A bare number such as 100 is unlikely to mean bytes.
   if (metric.unit === "bytes" && /\d$/.test(bound)) return "a size requires a unit";
@@ -131,7 +118,7 @@ function parseRequirement(text: string): Requirement | string {
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
     evaluate: (rows, roundSeconds, sustained, errorFraction = 1) => {
       const errorRate = errorFraction * DEFAULT_ERROR_RATE;
-      const options = { metric, sign: condition.sign, limit, roundSeconds, errorRate };
+      const options = { metric, limit, roundSeconds, errorRate };
       const byTrials = checkLimit(rows, options);
       const confirmed = sustained ? confirmLimit(byTrials, sustained, options) : byTrials;
       // In results, `wish` is the text of the requirement.
@@ -158,16 +145,12 @@ function findLimitedMetric(subject: string): LimitedMetric | undefined {
   if (kind !== undefined) return { ...metric!, readStrict: (rows) => mergeP99(rows, kind) };
   // A store may grow from trial to trial, so its last size must be within the limit too.
   if (metric === DISK_BYTES) return { ...metric, readStrict: (rows) => metric.read(rows.at(-1)!) };
-  const countsEvents = metric?.count !== undefined && metric.unit === "count";
-  const isMemory = metric === ENGINE_MEMORY || metric === PEAK_MEMORY;
-  if (metric === undefined || !(isMemory || countsEvents)) return metric;
-  return { ...metric, readStrict: (rows) => Math.max(...readSamples(rows, metric).values()) };
+  return metric;
 }
 
-interface Limit {
+interface LimitCheck {
   readonly metric: LimitedMetric;
-  readonly sign: "<" | ">";
-  readonly limit: number;
+  readonly limit: Limit;
   readonly roundSeconds: number | undefined;
   readonly errorRate: number;
 }
@@ -179,8 +162,12 @@ export function isTailMetric({ name, kind }: Metric): boolean {
   return kind === "latency" && /(?:^|\.)(?:max|p999)$/.test(name);
 }
 
-function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Limit): LimitVerdict {
-  const { metric, sign, limit } = options;
+function confirmLimit(
+  byTrials: LimitVerdict,
+  sustained: Sustained,
+  options: LimitCheck,
+): LimitVerdict {
+  const { metric, limit } = options;
   const { row, isCut } = sustained;
   const isTail = isTailMetric(metric);
   // Other costs, such as the bytes written, grow with the length of a run.
@@ -192,10 +179,13 @@ function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Lim
   if (value !== undefined) {
     const range = `${formatMetric(metric.unit, value)} in its sustained run`;
     const measured = { interval: [value, value] as [number, number], range };
-    const isViolated = sign === "<" ? value > limit : value < limit;
+    const evidence = readEvidence([row!], metric, limit.side === "below");
+    const { outcome, obstacle } = evaluateLimit(limit, evidence, { acceptsFewRuns: true });
+    const isViolated = outcome === "violated";
     if (isViolated && (isTail || metric.limitsEachRun)) return { verdict: "broken", ...measured };
     if (isViolated) return { verdict: "undecided", problem: `it measured ${range}` };
-    if (isTail && !isCut) return { verdict: "kept", ...measured };
+    if (isTail && obstacle !== undefined) return { verdict: "undecided", problem: obstacle };
+    if (isTail && !isCut && outcome === "met") return { verdict: "kept", ...measured };
   }
   if (!isTail) return byTrials;
   if (row !== undefined && !isCut) return { verdict: "undecided", ...(problem && { problem }) };
@@ -204,7 +194,11 @@ function confirmLimit(byTrials: LimitVerdict, sustained: Sustained, options: Lim
 }
 
 /** A store that inserts have grown can meet an upper limit for the stated data, but not miss it. */
-function allowForGrowth(found: LimitVerdict, rows: readonly Row[], limit: Limit): LimitVerdict {
+function allowForGrowth(
+  found: LimitVerdict,
+  rows: readonly Row[],
+  limit: LimitCheck,
+): LimitVerdict {
   const factor = Math.max(...rows.map(({ growthFactor = 1 }) => growthFactor));
   const isUnscaled = UNSCALED.some(({ name }) => name === limit.metric.name);
   if (!isUnscaled || found.verdict !== "broken" || factor < LARGE_GROWTH_FACTOR) return found;
@@ -215,8 +209,10 @@ function allowForGrowth(found: LimitVerdict, rows: readonly Row[], limit: Limit)
   };
 }
 
-function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
-  const { metric, sign, limit, roundSeconds, errorRate } = options;
+const STORED_VERDICTS = { met: "kept", violated: "broken", undecided: "undecided" } as const;
+
+function checkLimit(rows: readonly Row[], options: LimitCheck): LimitVerdict {
+  const { metric, limit, roundSeconds, errorRate } = options;
   const problem = findProblem(rows, metric);
   if (problem !== undefined) {
     const advice =
@@ -224,44 +220,27 @@ function checkLimit(rows: readonly Row[], options: Limit): LimitVerdict {
     const isBehind = problem.kind === "compactions behind";
     return { verdict: "undecided", problem: `${problem.reason}${isBehind ? advice : ""}` };
   }
-  const samples = readSamples(rows, metric);
-  const uncounted = samples.size === 0 && describeUncountedMetric(rows, metric);
-  if (uncounted) return { verdict: "undecided", problem: uncounted };
-  const highest = Math.max(...samples.values());
-  const isViolated = metric.limitsEachRun && sign === "<" && highest > limit;
-  if (samples.size < 2 && !isViolated) return { verdict: "undecided" };
-  // A single event violates a limit of zero, so no confidence interval is used for it.
-  const isDecisive = limit === 0 || isViolated;
-  const [low, high] = isDecisive ? [highest, highest] : estimateInterval(samples, { errorRate });
-  // Include the displayed value, so that a limit is never reported as met next to a value that
-  // violates it.
-  const values = [readMedian(rows, metric)!, metric.readStrict?.(rows) ?? low];
-  const ends = isDecisive
-    ? ([highest, highest] as const)
-    : ([Math.min(low, ...values), Math.max(high, ...values)] as const);
-  const endsWithinLimit = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
-  if (samples.isLowerBound && ends[0] < limit) return { verdict: "undecided", problem: HELD_UP };
+  const evidence = readEvidence(rows, metric, limit.side === "below");
+  if (evidence.samples.size === 0) {
+    const uncounted = describeUncountedMetric(rows, metric);
+    return { verdict: "undecided", ...(uncounted && { problem: uncounted }) };
+  }
+  const alsoWithin = metric.readStrict?.(rows);
+  const found = evaluateLimit(limit, { ...evidence, alsoWithin }, { errorRate });
+  const { outcome, measured, obstacle, runsNeeded } = found;
+  if (obstacle !== undefined) return { verdict: "undecided", problem: obstacle };
+  const isByWorstTrial = outcome === "violated" && evidence.worstRun !== undefined;
+  if (evidence.samples.size < 2 && !isByWorstTrial) return { verdict: "undecided" };
+  const ends = isByWorstTrial ? ([measured, measured] as const) : found.interval;
   // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;
-  const isNear = endsWithinLimit === 1 && low <= limit && limit <= high;
-  const range = [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to ");
-  const isUnlikeTable = isViolated && range !== formatMetric(metric.unit, values[0]!);
+  const format = (value: number) => formatMetric(metric.unit, value);
+  const range = [...new Set(ends.map(format))].join(" to ");
+  const isUnlikeTable = isByWorstTrial && range !== format(readMedian(rows, metric)!);
   return {
-    verdict: (["broken", "undecided", "kept"] as const)[endsWithinLimit]!,
+    verdict: STORED_VERDICTS[outcome],
     interval: [ends[0] / scale, ends[1] / scale],
     range: isUnlikeTable ? `${range} in its worst trial` : range,
-    ...(isNear && toTrialsNeeded(countTrialsNeeded([...samples.values()], limit), roundSeconds)),
+    ...toTrialsNeeded(runsNeeded, roundSeconds),
   };
-}
-
-function countTrialsNeeded(values: readonly number[], limit: number): number | undefined {
-  if (!areAllPositive([...values, limit])) return undefined;
-  const ratio = geometricMean(values) / limit;
-  return countRunsNeeded({
-    ratio: Math.max(ratio, 1 / ratio),
-    // The limit is a constant, so the difference has half the variance of a two-engine comparison.
-    deviation: Math.sqrt(computeSampleVariance(values.map(Math.log)).variance / 2),
-    errorRate: DEFAULT_ERROR_RATE,
-    runsMin: values.length + 1,
-  });
 }

@@ -52,7 +52,7 @@ export interface MeasuringPlan extends Pick<AbTestOptions, "fallback"> {
   readonly method?: string;
 }
 
-/** The runs of head in each round on which its absolute limits are checked. */
+/** The runs of head in each round on which its limits are checked. An open limit gets more. */
 const UNINTERRUPTED_RUNS = 3;
 
 export async function planMeasuring(
@@ -124,7 +124,7 @@ function describeSlices(rows: readonly Row[], details: string, hasLimits: boolea
     "the versions alternate in slices of milliseconds",
     rows.every(suitsSlices) ? "" : " where they can, and otherwise run by run",
     details,
-    hasLimits ? `; limits are checked on ${UNINTERRUPTED_RUNS} uninterrupted runs of head` : "",
+    hasLimits ? `; limits are checked on uninterrupted runs of head` : "",
   ].join("");
 }
 
@@ -141,7 +141,7 @@ function createRecordingRunner(paired: PairedRows): typeof runInterleaved {
 function addUninterruptedRuns(measure: MeasurePair, head: MeasuredRunOptions): MeasurePair {
   return async (order, step) => {
     const pair = await measure(order, step);
-    if (pair === undefined || step.runs > UNINTERRUPTED_RUNS) return pair;
+    if (pair === undefined || (step.runs > UNINTERRUPTED_RUNS && !step.hasOpenLimit)) return pair;
     const uninterrupted = await measureRun(head);
     return uninterrupted && { ...pair, uninterrupted };
   };

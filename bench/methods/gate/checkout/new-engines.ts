@@ -63,7 +63,7 @@ export async function getBaseArgs(
  * Returns the engines of an `engines` command that are not built in, or the experiment file of a
  * `run` command.
  */
-function listMeasuredNames(args: readonly string[]): readonly string[] {
+export function listMeasuredNames(args: readonly string[]): readonly string[] {
   if (args[0] === "run") return args.slice(1).filter((arg) => /\.[a-z]\w*$/i.test(arg));
   const names = (findEngineList(args) ?? "").split(",");
   return names

@@ -24,6 +24,10 @@ function isFolderDriver(id: string, version: string): boolean {
   return /^[./]/.test(version) && isVersionedDriver(normaliseEngineName(id));
 }
 
+export function namesDriverFolder(text: string): boolean {
+  return text.matchAll(VERSIONED_DRIVER).some(([id, , folder]) => isFolderDriver(id, folder!));
+}
+
 /**
  * Replaces each folder by its path relative to the version that it is in.
  *

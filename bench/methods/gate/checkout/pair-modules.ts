@@ -7,9 +7,14 @@ import path from "node:path";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { GateError } from "../gate-error.ts";
 import { SIDES, type Side } from "../round.ts";
-import { measureRun, refuseFormerReleases } from "../versions.ts";
-import { getBaseArgs } from "./new-engines.ts";
-import { checkOwnEngine, provideDriverFolders, redirectDriverFolders } from "./pair-drivers.ts";
+import { findRingbenchEntry, isInside, measureRun, refuseFormerReleases } from "../versions.ts";
+import { getBaseArgs, listMeasuredNames } from "./new-engines.ts";
+import {
+  checkOwnEngine,
+  namesDriverFolder,
+  provideDriverFolders,
+  redirectDriverFolders,
+} from "./pair-drivers.ts";
 import { replaceTokens, splitPlainText } from "./path-search.ts";
 import { readStamp, type VersionPair, watchFiles } from "./version-pair.ts";
 import type { FoundPath } from "./version-paths.ts";
@@ -69,6 +74,7 @@ export async function prepareModules(
     }
   }
   await checkSharedModules(pair, tempDir);
+  await checkUsersCode(pair, prepared.args, tempDir);
   const listTexts = (side: Side, list: readonly string[] = []) =>
     list.map((arg, index) => readExperiment(pair, side, list, index) ?? arg);
   await provideDriverFolders(pair, {
@@ -158,18 +164,45 @@ async function checkSharedModules(pair: VersionPair, tempDir: string): Promise<v
   const files = new Set([...pair.borrowed.base, ...pair.borrowed.head]);
   if (pair.comparesVariables) return;
   for (const file of files) {
-    if (!MODULE_FILE.test(file)) continue;
-    const dir = fs.mkdtempSync(path.join(tempDir, "empty-"));
-    const args = ["engines", "--engines", file, "--benchmarks", "fillrandom", "--records", "10"];
-    const env = { PWD: dir };
-    const run = await measureRun({ dir, args, env, signal: pair.options.signal }).catch((error) => {
-      if (!(error instanceof GateError)) throw error;
-    });
-    if (!run) continue;
+    if (!(await runsWithoutVersion(pair, file, tempDir))) continue;
     throw new GateError(
       "GATE_VERSION",
       `both versions would measure ${file}; name the engine by a path relative to the version, ` +
         "and use --build if it is generated",
     );
   }
+}
+
+async function runsWithoutVersion(pair: VersionPair, file: string, tempDir: string) {
+  if (!MODULE_FILE.test(file)) return false;
+  const dir = fs.mkdtempSync(path.join(tempDir, "empty-"));
+  const args = ["engines", "--engines", file, "--benchmarks", "fillrandom", "--records", "10"];
+  const env = { PWD: dir };
+  const run = await measureRun({ dir, args, env, signal: pair.options.signal }).catch((error) => {
+    if (!(error instanceof GateError)) throw error;
+  });
+  return run !== undefined;
+}
+
+/** @throws GateError GATE_VERSION if nothing that is measured comes from the versions */
+async function checkUsersCode(pair: VersionPair, args: readonly string[], tempDir: string) {
+  const hasOwnProgram = SIDES.every((side) => findRingbenchEntry(pair.paths.dirs[side]));
+  if (hasOwnProgram || !pair.hasSameEnvironment || args.some(namesDriverFolder)) return;
+  const roots = SIDES.flatMap((side) => pair.paths.listOwnRoots(side));
+  // A plain word may be the name of a file by chance, and a folder may only be for the data.
+  const named = args.flatMap((arg) => pair.searchText("head", arg));
+  const files = named.filter(
+    ({ text, file }) => /[./]/.test(text) && readStamp(file) !== undefined,
+  );
+  if (files.some(({ file }) => roots.some((root) => isInside(root, fs.realpathSync(file))))) return;
+  for (const name of listMeasuredNames(args)) {
+    // An adapter outside the versions may still load the store from its working directory.
+    const file = path.resolve(pair.paths.dirs.head, name);
+    if (!fs.existsSync(file) || !(await runsWithoutVersion(pair, file, tempDir))) return;
+  }
+  throw new GateError(
+    "GATE_VERSION",
+    `"${args.join(" ")}" runs no code of this project, so the gate would pass any change; run ` +
+      "`ringbench new gate .` to connect your store, or name your benchmark with --command",
+  );
 }

@@ -64,7 +64,7 @@ export class VersionPair {
     return [...this.#notes];
   }
 
-  get #hasSameEnvironment(): boolean {
+  get hasSameEnvironment(): boolean {
     return isDeepStrictEqual(this.options.env.base, this.options.env.head);
   }
 
@@ -73,7 +73,7 @@ export class VersionPair {
    * is the same, or a variable leads to other files. Any other variable may be a mere label.
    */
   get comparesVariables(): boolean {
-    if (this.#hasSameEnvironment) return false;
+    if (this.hasSameEnvironment) return false;
     const [base, head] = SIDES.map((side) => {
       const found = Object.values(this.options.env[side]).flatMap((t) => this.searchText(side, t));
       // A plain word may be the name of a folder by chance.
@@ -149,7 +149,7 @@ export class VersionPair {
     if (base !== head && isInside(head, base) && isInside(findCheckoutRoot(base), head)) {
       this.#addNote("base is a folder of head, so a tool that looks for the root may measure head");
     }
-    if (!this.#hasSameEnvironment) return;
+    if (!this.hasSameEnvironment) return;
     if (base === head) this.#addNote("base and head are one folder, which is compared with itself");
     else if (this.#isSameCommit()) {
       this.#addNote("base and head are the same commit, and no tracked file differs");

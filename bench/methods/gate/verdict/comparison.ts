@@ -6,19 +6,13 @@ import {
   ALLOCATIONS,
   isExternalCost,
 } from "../../../../reports/analysis/metrics/external-metrics.ts";
+import { DEFAULT_ERROR_RATE } from "../../../../reports/analysis/statistics/compare.ts";
 import { mean } from "../../../../reports/analysis/statistics/noise.ts";
 import { formatCountWithNoun } from "../../../../reports/format.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
-import {
-  findWorst,
-  formatGateValue,
-  getMetric,
-  isWorse,
-  type MetricRuns,
-  summarizeRuns,
-} from "../run-set.ts";
+import { getMetric, isWorse, type MetricRuns } from "../run-set.ts";
 import { describeExtremeRuns, type ExtremeRuns, findExtremeRuns } from "./extreme-runs.ts";
-import type { Limit } from "./metric-request.ts";
+import { checkLimits } from "./limit-check.ts";
 import {
   adjustHolm,
   computeLowestP,
@@ -73,6 +67,8 @@ export interface MetricVerdict extends MetricPair {
   readonly runsNeeded?: number;
   /** The strictest limit that head violates, and the violating value. */
   readonly violation?: { readonly limit: number; readonly value: number };
+  /** Whether head meets all limits of the metric. */
+  readonly isLimitMet?: true;
   /**
    * For `insufficient`: whether the runs vary too much (condition 6 at `compareMetrics`), or are
    * too few for a metric outside the main family.
@@ -99,8 +95,8 @@ export interface MetricVerdict extends MetricPair {
  *     the signed-rank test.
  *  2. The confidence interval of the change excludes "no change".
  *  3. The change is large enough to matter.
- * A metric has also regressed when its median exceeds a given limit. Metrics that exist only in
- * head are new, and are compared only with their limit.
+ * A metric has also regressed when it violates a limit, and is insufficient while a limit is
+ * undecided. Metrics that exist only in head are new, and are compared only with their limit.
  *
  * Otherwise it is unchanged, unless the data is insufficient for that:
  *  4. There are so few runs that no difference could have been found, however large.
@@ -159,13 +155,16 @@ export function compareMetrics(
         correction,
         allBase,
       );
+    // An A/B test looks at a limit in every analysis, so each gets only its share of the error.
+    const limit = checkLimits(pair, rules.hasTwoRounds ? rules.alpha : DEFAULT_ERROR_RATE);
+    if (limit?.violation || (limit && pair.isLimitOnly)) return { ...statistics, ...limit };
     const outcome =
-      checkLimits(statistics) ??
       compareByValue(statistics, rules) ??
       compareWithZeros(statistics, rules) ??
       explainUntestable(statistics) ??
       decide(families.get(pair.family)!);
-    return { ...statistics, ...outcome };
+    if (limit?.isLimitMet) return { ...statistics, ...outcome, isLimitMet: true };
+    return { ...statistics, ...outcome, ...(outcome.verdict !== "regressed" && limit) };
   });
 }
 
@@ -297,12 +296,16 @@ export function computeRegression({ base }: Pick<MetricPair, "base">, ratio: num
 /** A metric needs no more runs once slowdowns of this multiple of `minChange` are ruled out. */
 export const RESOLUTION_FACTOR = 2;
 
+/** Returns the largest slowdown within the metric's interval, as a fraction. */
+export function findWorstRegression(metric: MetricVerdict): number {
+  return Math.max(...(metric.interval ?? []).map((end) => computeRegression(metric, end)));
+}
+
 /** Whether the interval rules out a slowdown of `RESOLUTION_FACTOR` times the minimum change. */
 export function rulesOutSlowdown(metric: MetricVerdict, rules: GateRules): boolean {
   // An unchanged metric without an interval is 0 in every run of head.
   if (metric.interval === undefined) return metric.verdict === "unchanged";
-  const worst = Math.max(...metric.interval.map((end) => computeRegression(metric, end)));
-  return worst < RESOLUTION_FACTOR * getMinChange(metric, rules);
+  return findWorstRegression(metric) < RESOLUTION_FACTOR * getMinChange(metric, rules);
 }
 
 /** Whether the metric has not regressed, although a slowdown that matters is not ruled out. */
@@ -317,33 +320,41 @@ export function isUnresolved(metric: MetricVerdict, rules: GateRules): boolean {
   return metric.verdict === "unchanged" && isTested && isOpen;
 }
 
+/** Whether the metric is open for lack of runs, and not for a cause that would remain. */
+export function needsMoreRuns(metric: MetricVerdict, rules: GateRules): boolean {
+  if (metric.gap !== undefined || metric.isIncomparable) return false;
+  if (metric.verdict !== "insufficient") return isUnresolved(metric, rules);
+  return (metric.runsNeeded ?? metric.isTooNoisy ?? metric.extremeRuns) !== undefined;
+}
+
+export function hasOpenLimit({ limits = [], isLimitMet, violation }: MetricVerdict): boolean {
+  return limits.length > 0 && !isLimitMet && violation === undefined;
+}
+
+/**
+ * Whether the metric is open, and keeps a gate from passing. A default metric other than the main
+ * one may stay open for its noise. For p99 that is so common that nobody would keep a stricter
+ * gate.
+ */
+export function isBlocking(
+  metric: MetricVerdict,
+  { metrics, rules }: { readonly metrics: readonly MetricVerdict[]; readonly rules: GateRules },
+): boolean {
+  if (metric.verdict === "insufficient" && !metric.isTooNoisy) return true;
+  // If head postpones compactions, only the settled rate, which includes them, can show that it has
+  // not regressed.
+  const isPostponing = (other: MetricVerdict) =>
+    other.isPostponing && other.base.of === metric.base.of;
+  const isRequired =
+    metric.isRequired || (metric.family === "settled" && metrics.some(isPostponing));
+  if (!isRequired || !isInconclusive(metric, rules)) return false;
+  // Stalls that base has too come from the machine, and would fail every change on it.
+  const hasOwnStalls = metric.extremeRuns?.isHeadAlone === true;
+  return hasOpenLimit(metric) || hasOwnStalls || !rulesOutSlowdown(metric, rules);
+}
+
 type MetricStatistics = Omit<MetricVerdict, "verdict">;
 type MetricOutcome = Pick<MetricVerdict, "verdict"> & Partial<MetricVerdict>;
-
-/** Checks head against the metric's limits. Returns undefined if they do not decide the verdict. */
-function checkLimits(statistics: MetricStatistics): MetricOutcome | undefined {
-  const { limits = [], isLimitOnly, gap } = statistics;
-  const head = statistics.limitRuns ?? statistics.head;
-  if (limits.length === 0 || head.values.length === 0) return undefined;
-  const { count, limitsEachRun } = getMetric(head);
-  const value = (limitsEachRun ? findWorst(head) : summarizeRuns(head))!;
-  const statistic = limitsEachRun || count !== undefined ? "the worst run" : "the median";
-  const describe = (limit: Limit) => `the limit of ${formatGateValue(head.unit, limit.value)}`;
-  const violated = limits.find((limit) => {
-    return limit.side === "below" ? value > limit.value : value < limit.value;
-  });
-  if (violated !== undefined) {
-    const violation = { limit: violated.value, value };
-    return {
-      verdict: "regressed",
-      reason: `${statistic} violates ${describe(violated)}`,
-      violation,
-    };
-  }
-  if (!isLimitOnly) return undefined;
-  if (gap !== undefined) return { verdict: "insufficient", reason: gap };
-  return { verdict: "unchanged", reason: `${statistic} is within ${describe(limits[0]!)}` };
-}
 
 /** Whether there are runs and all values are positive. A ratio is undefined for a value of 0. */
 function isTestable({ values }: MetricRuns): boolean {

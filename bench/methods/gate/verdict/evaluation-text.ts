@@ -17,9 +17,13 @@ import {
   type Table,
   type TableCell,
 } from "../../../../reports/text/layout/table.ts";
+import type { LimitOutcome } from "../../../limits/evaluate.ts";
 import { formatGateValue, type MetricRuns } from "../run-set.ts";
 import {
   computeRegression,
+  findWorstRegression,
+  hasOpenLimit,
+  isBlocking,
   isInconclusive,
   isUnresolved,
   type MetricVerdict,
@@ -135,19 +139,22 @@ const NAMES_MAX = 3;
 /** Formats the summary line, such as `regressed: lsm readrandom p99 +23.1 % (+20.0 to +26.3)`. */
 function formatHeadline(evaluation: ReportedEvaluation): string {
   const { verdict, unpaired } = evaluation;
-  const open = Object.groupBy(listInconclusive(evaluation), (metric) =>
-    labelMetric(metric, evaluation),
-  );
+  const open = Object.groupBy(listInconclusive(evaluation), (metric) => {
+    const word = labelMetric(metric, evaluation);
+    return word === "undecided" ? "insufficient" : word;
+  });
   const formatPart = (word: MetricWord, ...texts: string[]) => {
     const text = texts.filter(Boolean).join("; ");
     return text === "" ? [] : [`${word}: ${text}`];
   };
-  const gaps = verdict === "insufficient" ? listGaps(evaluation).map(({ reason }) => reason) : [];
+  const gaps = verdict === "insufficient" ? evaluation.gaps.map(({ reason }) => reason) : [];
   const undecided = [
     ...formatPart("insufficient", nameUndecided(open.insufficient), ...gaps),
     ...formatPart("inconclusive", nameUndecided(open.inconclusive)),
     ...formatPart("unfinished", open.unfinished ? countMetrics(open.unfinished) : ""),
   ];
+  const metCount = evaluation.metrics.filter(({ isLimitMet }) => isLimitMet).length;
+  const met = metCount === 0 ? [] : formatPart("met", formatCountWithNoun(metCount, "limit"));
   const decided =
     verdict === "insufficient" ? [] : formatPart(verdict, describeDecided(evaluation));
   const others = Object.entries(unpaired ?? {}).flatMap(([change, { length }]) =>
@@ -155,7 +162,7 @@ function formatHeadline(evaluation: ReportedEvaluation): string {
   );
   // Only a regression is certain whatever the other metrics would show.
   const parts = verdict === "regressed" ? [...decided, ...undecided] : [...undecided, ...decided];
-  return [...parts, ...others].join("; ");
+  return [...parts, ...met, ...others].join("; ");
 }
 
 function countMetrics({ length }: readonly MetricVerdict[]): string {
@@ -185,14 +192,11 @@ function appearsWorse(metric: MetricVerdict): boolean {
 
 /** Returns an empty string if no metric was shown to be unchanged. */
 function describeUnchanged({ metrics, rules, hasNoBase }: ReportedEvaluation): string {
-  if (hasNoBase || metrics.every(({ isLimitOnly }) => isLimitOnly)) return "no limit is violated";
+  if (hasNoBase) return "";
   const shown = metrics.filter(
     (each) => each.verdict === "unchanged" && !each.isLimitOnly && !isUnresolved(each, rules),
   );
-  const bounds = shown.flatMap(
-    (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
-  );
-  const worst = Math.max(0, ...bounds);
+  const worst = Math.max(0, ...shown.map(findWorstRegression));
   const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
   return shown.length === 0 ? "" : `${countMetrics(shown)}${bound}`;
 }
@@ -325,7 +329,8 @@ export function toGateDocument(evaluation: GateEvaluation): GateDocument {
       p: metric.p,
       adjustedP: metric.adjustedP,
       runs: { base: metric.base.values.length, head: metric.head.values.length },
-      verdict: metric.verdict,
+      verdict: isBlocking(metric, evaluation) ? "insufficient" : metric.verdict,
+      ...toLimitOutcome(metric),
       ...(metric.isByValue && { byValue: true }),
       ...(metric.firstRound && { firstRound: toEstimate(metric.firstRound) }),
       ...toReason(metric, evaluation),
@@ -335,6 +340,12 @@ export function toGateDocument(evaluation: GateEvaluation): GateDocument {
     notes: evaluation.notes,
     rules: { alpha: rules.alpha, minChangePercent: 100 * rules.minChange },
   };
+}
+
+function toLimitOutcome(metric: MetricVerdict): { limit?: LimitOutcome } {
+  if (metric.violation !== undefined) return { limit: "violated" };
+  if (hasOpenLimit(metric)) return { limit: "undecided" };
+  return metric.isLimitMet ? { limit: "met" } : {};
 }
 
 function toReason(metric: MetricVerdict, evaluation: GateEvaluation) {
@@ -358,23 +369,32 @@ function toPercentChange(ratio: number): number {
   return Number((100 * (ratio - 1)).toFixed(3));
 }
 
-/**
- * One test per metric. A regression is a failure, and whatever has no answer is skipped.
- *
- * @param failsIfInconclusive whether an inconclusive metric fails the gate
- */
-export function formatGateJunit(evaluation: GateEvaluation, failsIfInconclusive = false): string {
-  const { metrics, rules } = evaluation;
+/** The values of `--fail-on`. The chosen verdict and the later ones fail the gate. */
+export const FAIL_ON_VERDICTS = ["inconclusive", "insufficient", "regressed"] as const;
+export type FailOn = (typeof FAIL_ON_VERDICTS)[number];
+
+/** One test per metric. What fails the gate is a failure, and other open metrics are skipped. */
+export function formatGateJunit(evaluation: GateEvaluation, failOn: FailOn): string {
+  const { metrics, rules, unchecked, gaps } = evaluation;
+  const blocked = failOn === "regressed" ? "skipped" : "failure";
+  const findOutcome = (metric: MetricVerdict) => {
+    if (metric.verdict === "regressed") return "failure";
+    if (!isInconclusive(metric, rules)) return "ok";
+    if (isUnfinished(metric, evaluation)) return "skipped";
+    return failOn === "inconclusive" || isBlocking(metric, evaluation) ? blocked : "skipped";
+  };
   const cases = metrics.map((metric) => {
-    const open = failsIfInconclusive ? "failure" : "skipped";
-    const outcome =
-      metric.verdict === "regressed" ? "failure" : isInconclusive(metric, rules) ? open : "ok";
-    return { name: metric.name, outcome, text: describeMetric(metric, evaluation) } as const;
+    return {
+      name: metric.name,
+      outcome: findOutcome(metric),
+      text: describeMetric(metric, evaluation),
+    } as const;
   });
-  const skipped = listSkipped(evaluation).map(({ name, reason }) => {
-    return { name, outcome: "skipped", text: `not checked: ${reason}` } as const;
+  const omitted = [...unchecked, ...gaps].map((item) => {
+    const outcome = gaps.includes(item) ? blocked : "skipped";
+    return { name: item.name, outcome, text: `not checked: ${item.reason}` } as const;
   });
-  return formatJunitReport(JUNIT_SUITE, [...cases, ...skipped]);
+  return formatJunitReport(JUNIT_SUITE, [...cases, ...omitted]);
 }
 
 /** Formats a gate without an evaluation, so that its reports are neither missing nor stale. */
@@ -388,17 +408,6 @@ export function formatNoVerdict(
     junit: formatJunitReport(JUNIT_SUITE, [{ name: "gate", outcome, text }]),
     markdown: `### ${icon} ${escapeMarkdownLine(text)}\n\n`,
   };
-}
-
-function listSkipped(evaluation: GateEvaluation): GateEvaluation["unchecked"] {
-  return [...evaluation.unchecked, ...listGaps(evaluation)];
-}
-
-/** Lists what keeps a gate from passing, whatever its metrics show. */
-function listGaps({ hasLostRuns, hasUnreadParts }: GateEvaluation): GateEvaluation["unchecked"] {
-  const lost = { name: "unusable runs", reason: "head has more unusable runs than base" };
-  const unread = { name: "unread output", reason: "an output has results that were not read" };
-  return [...(hasLostRuns ? [lost] : []), ...(hasUnreadParts ? [unread] : [])];
 }
 
 /** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */
@@ -417,9 +426,10 @@ export function formatGateAnnotations(evaluation: GateEvaluation): string[] {
     ...sortByImportance(evaluation).flatMap((metric) => {
       if (metric.verdict === "unchanged" && !isUnresolved(metric, rules)) return [];
       const title = `${labelMetric(metric, evaluation)}: ${metric.name}`;
-      return format(levels[metric.verdict], title, describeMetric(metric, evaluation));
+      const level = isBlocking(metric, evaluation) ? "warning" : levels[metric.verdict];
+      return format(level, title, describeMetric(metric, evaluation));
     }),
-    ...listSkipped(evaluation).map(({ name, reason }) => {
+    ...[...evaluation.unchecked, ...evaluation.gaps].map(({ name, reason }) => {
       return format("warning", `not checked: ${name}`, reason);
     }),
   ];

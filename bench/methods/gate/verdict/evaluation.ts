@@ -35,7 +35,7 @@ import {
   summarizeRuns,
 } from "../run-set.ts";
 import { alignTrace } from "../traces.ts";
-import { compareMetrics, type GateRules, type MetricVerdict } from "./comparison.ts";
+import { compareMetrics, type GateRules, isBlocking, type MetricVerdict } from "./comparison.ts";
 import { allowForHeldUpClients } from "./held-up-runs.ts";
 import { compareWithLateness } from "./late-runs.ts";
 import { explainInvalidMetric, type MetricRequest, parseMetricRequest } from "./metric-request.ts";
@@ -58,10 +58,8 @@ export interface GateEvaluation {
   /** The benchmarks and metrics without a verdict, for outputs that do not show the notes. */
   readonly unchecked: readonly UncheckedItem[];
   readonly rules: GateRules;
-  /** Whether head has more unusable runs than base, in which case it cannot pass. */
-  readonly hasLostRuns?: true;
-  /** Whether an output has a part that may be a result, and was not read. It then cannot pass. */
-  readonly hasUnreadParts?: true;
+  /** What keeps the gate from passing, whatever its metrics show. */
+  readonly gaps: readonly UncheckedItem[];
   /** Present if the sets are the output of another tool. */
   readonly unpaired?: UnpairedBenchmarks;
   /** All runs of head, including those of metrics that are not gated. */
@@ -126,7 +124,9 @@ export function evaluateRunSets(
   const base = matcher?.align(givenBase, head) ?? givenBase;
   const { pairs: chosen, notes: omissions } =
     matcher?.select(base, head, wanted) ?? selectGateMetrics(base, head, wanted, options);
-  const selected = chosen.filter((pair) => !only || only.has(pair.name) || pair.head.wrongWork);
+  const selected = requireMainMetrics(chosen).filter(
+    (pair) => !only || only.has(pair.name) || pair.head.wrongWork,
+  );
   const defined = selected.map((pair) => moveLimits(separateDefinitions(pair), uninterrupted));
   const pairs = options.allowDifferent ? defined : defined.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
@@ -135,39 +135,52 @@ export function evaluateRunSets(
   const metrics = compareWithLateness(pairs, rules, base.metrics).map((metric) =>
     correctForWorkDone(allowForHeldUpClients(metric), [base, head], rules),
   );
-  // Wrong work has a verdict of its own, unless the user has left its store out.
-  const listLost = ({ leftOut }: RunSet) => leftOut.filter(({ kind }) => kind === "lost");
-  const hasLostRuns = listLost(head).length > listLost(base).length;
-  const unreadParts = new Set([base, head].flatMap((set) => set.unreadParts ?? []));
-  const hasUnreadParts = unreadParts.size > 0;
   const hasExample = pairs.some((pair) => pair.head.wrongWork);
   const notes = [
-    ...(hasLostRuns
-      ? ["the head version has more unusable runs than base, so it cannot pass"]
-      : []),
     ...describeExcludedRuns("base", base.leftOut),
     ...describeExcludedRuns("head", hasExample ? listLost(head) : head.leftOut),
     ...omissions,
-    ...unreadParts,
+    ...new Set([base, head].flatMap(({ unreadParts = [] }) => unreadParts)),
     ...new Set([base, head].flatMap(({ warnings = [] }) => warnings)),
     ...describeAdapterChanges(
       pairs.map((pair) => pair.head.of),
       [base.adapters ?? {}, head.adapters ?? {}],
     ),
   ];
-  return {
-    verdict: combineVerdicts(metrics, { hasLostRuns, hasUnreadParts }),
-    metrics,
-    differences,
-    notes,
-    ...(matcher?.listOmissions({ base, head }, chosen, wanted) ?? {
-      unchecked: listUnchecked({ base, head }, chosen, wanted),
-    }),
-    rules,
-    ...(hasLostRuns && { hasLostRuns }),
-    ...(hasUnreadParts && { hasUnreadParts }),
-    head,
+  const omitted = matcher?.listOmissions({ base, head }, chosen, wanted) ?? {
+    unchecked: listUnchecked({ base, head }, chosen, wanted),
   };
+  const gaps = listGaps(base, head, options.allowRemoved ? [] : omitted.unchecked);
+  const verdict = combineVerdicts(metrics, { gaps, rules });
+  return { verdict, metrics, differences, notes, ...omitted, gaps, rules, head };
+}
+
+/** The first metric of a benchmark is its main one: the throughput, or p99 at a fixed rate. */
+function requireMainMetrics(pairs: readonly MetricPair[]): MetricPair[] {
+  const bySubject = Map.groupBy(pairs, ({ head }) => head.of);
+  return pairs.map((pair) => {
+    return bySubject.get(pair.head.of)![0] === pair ? { ...pair, isRequired: true } : pair;
+  });
+}
+
+function listGaps(base: RunSet, head: RunSet, unchecked: readonly UncheckedItem[]) {
+  const gaps: UncheckedItem[] = [];
+  // A version that fails in more runs must not look faster because only its good runs count.
+  if (listLost(head).length > listLost(base).length)
+    gaps.push({ name: "unusable runs", reason: "head has more unusable runs than base" });
+  // The result that was not read may be the one that has regressed.
+  if (base.unreadParts?.length || head.unreadParts?.length)
+    gaps.push({ name: "unread output", reason: "an output has results that were not read" });
+  // No tool records which benchmarks were meant to run, so a crash looks the same as a removal.
+  const removed = formatFirstNames(unchecked.flatMap((item) => (item.isRemoved ? item.name : [])));
+  const reason = `head lacks ${removed} (if that is intended, pass --allow-removed)`;
+  if (removed !== "") gaps.push({ name: "removed benchmarks", reason });
+  return gaps;
+}
+
+/** Wrong work has a verdict of its own, unless the user has left its store out. */
+function listLost({ leftOut }: RunSet): ExcludedRun[] {
+  return leftOut.filter(({ kind }) => kind === "lost");
 }
 
 /** Returns the texts of the differences if they are allowed, and otherwise throws GateError. */
@@ -313,37 +326,17 @@ function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undef
   });
 }
 
-/**
- * Returns the worst verdict of all metrics. `insufficient` ranks as worse than any passing verdict.
- */
+/** Returns the worst verdict of all metrics. `insufficient` is worse than any passing verdict. */
 export function combineVerdicts(
   metrics: readonly MetricVerdict[],
-  { hasLostRuns, hasUnreadParts }: Partial<Record<"hasLostRuns" | "hasUnreadParts", boolean>>,
+  { gaps, rules }: Pick<GateEvaluation, "gaps" | "rules">,
 ): GateVerdict {
-  const verdicts = selectDecisiveMetrics(metrics).map(({ verdict }) => verdict);
-  // A version that fails in more runs must not look faster because only its good runs count.
-  if (hasLostRuns) verdicts.push("insufficient");
-  // The result that was not read may be the one that has regressed.
-  if (hasUnreadParts) verdicts.push("insufficient");
-  const order = ["regressed", "insufficient", "improved", "unchanged", "new"] as const;
-  return order.find((verdict) => verdicts.includes(verdict)) ?? "unchanged";
-}
-
-/**
- * Returns the metrics that determine the overall verdict. Default metrics that are too noisy to
- * evaluate, as p99 often is, are excluded so that they do not block a verdict on the first metric
- * of the same store and benchmark.
- */
-export function selectDecisiveMetrics(metrics: readonly MetricVerdict[]): readonly MetricVerdict[] {
-  const first = new Map([...metrics].reverse().map((metric) => [metric.base.of, metric]));
-  // If head postpones compactions, only the settled rate, which includes them, can show that it has
-  // not regressed.
-  const postponing = metrics.filter((metric) => metric.isPostponing).map(({ base }) => base.of);
-  return metrics.filter((metric) => {
-    if (metric.family === "settled" && postponing.includes(metric.base.of)) return true;
-    const isMain = metric.family === undefined && first.get(metric.base.of) === metric;
-    return metric.isTooNoisy === undefined || metric.isRequested || isMain;
-  });
+  const verdicts = new Set(metrics.map(({ verdict }) => verdict));
+  if (verdicts.has("regressed")) return "regressed";
+  if (gaps.length > 0 || metrics.some((metric) => isBlocking(metric, { metrics, rules })))
+    return "insufficient";
+  const passing = ["improved", "unchanged", "new"] as const;
+  return passing.find((verdict) => verdicts.has(verdict)) ?? "unchanged";
 }
 
 export function describeNoOverlap(base: RunSet, head: RunSet): string {

@@ -8,7 +8,8 @@ import {
 import { findMetric, type Metric } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
-import { parseMetricValue } from "../../../limits/parse.ts";
+import type { Limit } from "../../../limits/evaluate.ts";
+import { type Comparison, parseLimit } from "../../../limits/parse.ts";
 import { isSpeedMetric } from "../run-set.ts";
 
 export interface MetricRequest {
@@ -24,13 +25,6 @@ export interface MetricRequest {
    * a store.
    */
   readonly hasNoMetric?: true;
-}
-
-/** An absolute limit on a metric. A value equal to the limit passes. */
-export interface Limit {
-  readonly side: "below" | "above";
-  /** In the unit of the metric. */
-  readonly value: number;
 }
 
 /** Finds the token that names a metric. Speed metrics take precedence, and the last match wins. */
@@ -89,11 +83,11 @@ function parseOrExplain(given: string): MetricRequest | string {
   if (givenLimit === undefined) return request;
   const named = findMetricToken(tokens);
   const speed = findMetric(givenLimit.sign === "<" ? "p99" : "opsPerSec")!;
-  const limit = parseLimit(givenLimit, named?.metric ?? speed);
+  const limit = parseGateLimit(givenLimit, named?.metric ?? speed);
   if (typeof limit !== "string") return { ...request, limit };
   // An alias such as `memory` may be the name of a store, with a limit on its speed.
   const isAlias = named && !named.metric.step && tokens[named.index] !== named.metric.name;
-  const speedLimit = isAlias ? parseLimit(givenLimit, speed) : limit;
+  const speedLimit = isAlias ? parseGateLimit(givenLimit, speed) : limit;
   if (typeof speedLimit !== "string") return { ...request, limit: speedLimit, hasNoMetric: true };
   return explainSeparators(givenLimit.bound, COUNT_UNITS, false) ?? reject(limit);
 }
@@ -105,20 +99,19 @@ function parsePercentage(text: string): number {
 }
 
 /** Returns an error message if the limit is not valid for the metric. */
-function parseLimit(
-  { sign, bound }: { readonly sign: "<" | ">"; readonly bound: string },
-  metric: Metric,
-): Limit | string {
+function parseGateLimit(comparison: Comparison, metric: Metric): Limit | string {
+  const { sign, bound } = comparison;
   const { name, better, kind, unit } = metric;
   if (better === (sign === "<" ? "higher" : "lower")) {
     return `a ${better} ${name} is better, so its limit must use ${sign === "<" ? ">" : "<"}`;
   }
-  const value = parseMetricValue(bound, metric);
-  if (typeof value === "string") return value;
+  const limit = parseLimit(comparison, metric);
+  if (typeof limit === "string") return limit;
+  const { value } = limit;
   const mayBeZero = kind !== "rate" && kind !== "latency";
   if (value < 0 || (value === 0 && !mayBeZero)) return `${name} cannot be ${bound}`;
   // Without its percent sign, 5 would be read as 500 %, and every version would pass.
   if (unit === "share" && value > 1 && !bound.endsWith("%"))
     return `the percent sign is missing, so write ${bound} %`;
-  return { side: sign === "<" ? "below" : "above", value };
+  return limit;
 }

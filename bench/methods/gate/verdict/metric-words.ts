@@ -3,37 +3,46 @@
 
 import { formatCount } from "../../../../reports/format.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
-import { isUnresolved, type MetricVerdict } from "./comparison.ts";
-import { type GateEvaluation, selectDecisiveMetrics } from "./evaluation.ts";
+import type { LimitOutcome } from "../../../limits/evaluate.ts";
+import {
+  computeRegression,
+  findWorstRegression,
+  type GateRules,
+  getMinChange,
+  hasOpenLimit,
+  isBlocking,
+  isInconclusive,
+  isUnresolved,
+  type MetricVerdict,
+  needsMoreRuns,
+  RESOLUTION_FACTOR,
+} from "./comparison.ts";
+import type { GateEvaluation } from "./evaluation.ts";
 
 /**
  * A metric without an answer is `insufficient` if it keeps the gate from passing, and otherwise
  * `inconclusive`, so its word is the `--fail-on` at which it fails. It is `unfinished` if it would
- * have got more runs, had another metric not failed the gate.
+ * have got more runs, had another metric not failed the gate. A limit has its own three words.
  */
-export type MetricWord = GateVerdict | "inconclusive" | "unfinished" | "violated" | "met";
+export type MetricWord = GateVerdict | LimitOutcome | "inconclusive" | "unfinished";
 
 export function labelMetric(metric: MetricVerdict, evaluation: GateEvaluation): MetricWord {
-  const { verdict, violation, isLimitOnly, isTooNoisy } = metric;
+  const { verdict, violation, isLimitOnly } = metric;
   if (violation !== undefined) return "violated";
   if (isLimitOnly && verdict === "unchanged") return "met";
   if (isUnfinished(metric, evaluation)) return "unfinished";
-  if (isUnresolved(metric, evaluation.rules)) return "inconclusive";
-  if (verdict !== "insufficient" || !isTooNoisy) return verdict;
-  return selectDecisiveMetrics(evaluation.metrics).includes(metric) ? verdict : "inconclusive";
+  if (!isInconclusive(metric, evaluation.rules)) return verdict;
+  if (hasOpenLimit(metric)) return "undecided";
+  return isBlocking(metric, evaluation) ? "insufficient" : "inconclusive";
 }
 
-/** A metric with a problem that more runs cannot remove, such as a gap, keeps its own reason. */
 export function isUnfinished(metric: MetricVerdict, { verdict, rules }: GateEvaluation): boolean {
-  if (verdict !== "regressed" || !metric.hasEndedEarly || metric.gap !== undefined) return false;
-  if (metric.verdict !== "insufficient") return isUnresolved(metric, rules);
-  return (metric.runsNeeded ?? metric.isTooNoisy ?? metric.extremeRuns) !== undefined;
+  return verdict === "regressed" && metric.hasEndedEarly === true && needsMoreRuns(metric, rules);
 }
 
 export const UNFINISHED = "not measured to the end, because another metric has failed the gate";
 const TOO_NOISY =
-  "no change is proven, but a slowdown of twice the minimum change is not ruled out; add runs, " +
-  "or use a quieter machine";
+  "no change is proven, but a slowdown of twice the minimum change is not ruled out";
 
 /** Returns undefined if the word needs no explanation. */
 export function explainMetric(
@@ -45,4 +54,43 @@ export function explainMetric(
   if (reason === undefined) return isUnresolved(metric, evaluation.rules) ? TOO_NOISY : undefined;
   if (runsNeeded === undefined) return reason;
   return `${reason}; about ${formatCount(runsNeeded)} runs per side are needed`;
+}
+
+/**
+ * Says which flag would decide a gate that its noise keeps from passing. Returns undefined for any
+ * other gate.
+ *
+ * @param adviseRuns says how to get this many runs of each version
+ */
+export function adviseOnNoise(
+  { verdict, metrics, rules }: GateEvaluation,
+  adviseRuns: (runs: number) => string,
+): string | undefined {
+  const open = metrics.filter(
+    (metric) => isBlocking(metric, { metrics, rules }) && needsMoreRuns(metric, rules),
+  );
+  if (verdict !== "insufficient" || open.length === 0) return undefined;
+  const advice = adviseRuns(Math.max(...open.map((metric) => estimateRunsNeeded(metric, rules))));
+  const isTooWide = (metric: MetricVerdict) =>
+    isUnresolved(metric, rules) && (metric.extremeRuns ?? metric.minChange) === undefined;
+  if (!open.every(isTooWide)) return advice;
+  const percent = Math.ceil((100 * Math.max(...open.map(findWorstRegression))) / RESOLUTION_FACTOR);
+  const tolerated = `a slowdown of up to ${RESOLUTION_FACTOR * percent} %`;
+  return `${advice}; to tolerate ${tolerated} instead, pass --min-change ${percent}`;
+}
+
+/** Half of the gates would fail with just enough runs. With this many times more, a fifth do. */
+const POWER_FACTOR = 2;
+
+function estimateRunsNeeded(metric: MetricVerdict, rules: GateRules): number {
+  const { runsNeeded, ratio, interval, head } = metric;
+  const runs = head.values.length;
+  if (runsNeeded !== undefined) return Math.max(runs + 1, runsNeeded);
+  if (ratio === undefined || interval === undefined) return POWER_FACTOR * runs;
+  const change = Math.log1p(computeRegression(metric, ratio));
+  const halfWidth = Math.log1p(findWorstRegression(metric)) - change;
+  // The interval must shrink until it either proves the slowdown, or rules out a large one.
+  const bound = Math.log1p(RESOLUTION_FACTOR * getMinChange(metric, rules));
+  const shrinkage = Math.max(1, halfWidth / Math.max(change, bound - change));
+  return Math.ceil(POWER_FACTOR * runs * shrinkage ** 2);
 }

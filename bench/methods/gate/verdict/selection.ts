@@ -11,11 +11,12 @@ import {
   SETTLED_OPS_PER_SEC,
 } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../../reports/format.ts";
+import type { Limit } from "../../../limits/evaluate.ts";
 import { explainStepMetric } from "../../../system/step-names.ts";
 import { explainUnlikeDefinitions } from "../client-changes.ts";
 import { GateError } from "../gate-error.ts";
 import { FOUND_READS, isSpeedMetric, type MetricRuns, type RunSet } from "../run-set.ts";
-import { findMetricToken, type Limit, type MetricRequest } from "./metric-request.ts";
+import { findMetricToken, type MetricRequest } from "./metric-request.ts";
 
 export interface MetricPair {
   readonly name: string;
@@ -32,8 +33,11 @@ export interface MetricPair {
    * too.
    */
   readonly usesGeneralMinChange?: true;
-  /** Whether the user requested the metric by name. */
-  readonly isRequested?: true;
+  /**
+   * Whether the gate cannot pass while the metric is open: the user has named it, or it is the main
+   * metric of its benchmark.
+   */
+  readonly isRequired?: true;
   /** Whether head is compared only with the limit, not with base. */
   readonly isLimitOnly?: true;
   /** Whether the store or benchmark is missing from base, which therefore has no runs. */
@@ -64,6 +68,8 @@ export interface SelectionOptions {
    * excluded.
    */
   readonly allowNew?: true;
+  /** Whether a benchmark that only base has was removed on purpose. */
+  readonly allowRemoved?: boolean;
   /** Whether the gate has shrunk the stores, so that a scan of one takes only milliseconds. */
   readonly hasSmallStores?: true;
 }
@@ -309,14 +315,14 @@ export function selectRequested(
     .filter((pair) =>
       selectors.some(({ namesSubject, matches }) => namesSubject && matches(pair.base)),
     )
-    .map((pair): MetricPair => ({ ...pair, isRequested: true, gap: "head did not run it" }));
+    .map((pair): MetricPair => ({ ...pair, gap: "head did not run it" }));
   return { pairs: [...pairs, ...missing], notes: selectors.flatMap(({ note }) => note ?? []) };
 }
 
 /**
  * Merges several requests for one metric. All must hold, so the strictest limit and change apply.
  */
-function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): MetricPair {
+function mergeRequests(pair: MetricPair, requests: readonly Selector[]): MetricPair {
   const toSignedLimit = ({ side, value }: Limit) => (side === "below" ? value : -value);
   const limits = requests
     .flatMap((request) => request.limit ?? [])
@@ -331,7 +337,7 @@ function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): Me
   return {
     ...pair,
     limits,
-    isRequested: true,
+    ...(requests.some(({ namesMetric, limit }) => namesMetric || limit) && { isRequired: true }),
     ...(usesGeneralMinChange && minChange !== undefined && { usesGeneralMinChange }),
     ...(minChange === undefined ? {} : { minChange }),
     ...(isLimitOnly ? { isLimitOnly } : {}),
@@ -380,6 +386,8 @@ interface Selector extends MetricRequest {
   matches(runs: Pick<MetricRuns, "of" | "metricName">): boolean;
   /** Whether the request names a store or benchmark, instead of applying to all. */
   readonly namesSubject: boolean;
+  /** Whether the request names a metric, instead of applying to all speed metrics. */
+  readonly namesMetric: boolean;
   /** Explains how a token was interpreted if it names both a metric and a store or benchmark. */
   readonly note: string | undefined;
 }
@@ -422,6 +430,7 @@ export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly s
       );
     },
     namesSubject: names.length > 0,
+    namesMetric: metric !== undefined,
     note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
   };
 }

@@ -9,22 +9,23 @@ export interface UncheckedItem {
   /** The name of a benchmark, or of one of its metrics. */
   readonly name: string;
   readonly reason: string;
+  /** Whether it is a benchmark that only base has. */
+  readonly isRemoved?: true;
 }
 
-const OWN_REASONS = {
-  removal: "only base has it",
-  /** Lists the default metrics of a benchmark that may be missing, each with the cause. */
-  listDefaults: (metrics: readonly MetricRuns[]): UncheckedItem[] => [
-    { name: `${metrics[0]!.of} p99`, reason: "a version has no latencies" },
-  ],
-};
+function listOwnDefaults(metrics: readonly MetricRuns[]): UncheckedItem[] {
+  return [{ name: `${metrics[0]!.of} p99`, reason: "a version has no latencies" }];
+}
 
-/** @param wanted the requested metrics; other benchmarks are then omitted on purpose */
+/**
+ * @param wanted the requested metrics; other benchmarks are then omitted on purpose
+ * @param listDefaults lists the default metrics of a benchmark that may be missing, with the cause
+ */
 export function listUnchecked(
   sets: Readonly<Record<"base" | "head", RunSet>>,
   gated: readonly MetricPair[],
   wanted: readonly MetricRequest[] | undefined,
-  reasons = OWN_REASONS,
+  listDefaults = listOwnDefaults,
 ): UncheckedItem[] {
   const base = indexMetrics(sets.base);
   const head = indexMetrics(sets.head);
@@ -36,10 +37,10 @@ export function listUnchecked(
     const metrics = base.get(subject) ?? head.get(subject)!;
     if (gatedSubjects.has(subject)) {
       if (wanted !== undefined) return [];
-      return reasons.listDefaults(metrics).filter(({ name }) => !gatedNames.has(name));
+      return listDefaults(metrics).filter(({ name }) => !gatedNames.has(name));
     }
     if (selectors?.every(({ matches }) => !metrics.some(matches))) return [];
-    if (!head.has(subject)) return [{ name: subject, reason: reasons.removal }];
+    if (!head.has(subject)) return [{ name: subject, reason: "only base has it", isRemoved: true }];
     if (!base.has(subject)) return [{ name: subject, reason: "only head has it" }];
     return [{ name: subject, reason: "it is not gated by default; select it with --metrics" }];
   });

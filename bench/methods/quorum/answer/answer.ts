@@ -445,8 +445,9 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
     return `it is overloaded or unavailable${when}: ${failed} failed`;
   }
   if (shortfall.kind === "p99") {
-    const { atMost, ns } = shortfall;
+    const { atMost, ns, obstacle } = shortfall;
     const when = describeOutage(shortfall.without);
+    if (obstacle !== undefined) return `p99 of ${shortfall.of} is undecided${when} (${obstacle})`;
     const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
       formatNanoseconds,
     );

@@ -192,11 +192,10 @@ test.each([
   expect([evaluateVerdict(claim, rows(0)), evaluateVerdict(claim, rows(1))]).toEqual([never, once]);
 });
 
-test("a claim of zero events shows the upper bound, and `< 0` adds a warning", () => {
+test("a claim of zero events shows the upper bound, and `< 0` means `= 0`", () => {
   const rows = [createRow({}, { staleness: { reads: 1000, staleReads: 0 } })];
   expect(evaluateRows([{ claim: "staleReads < 0" }], rows).flatMap(buildClaimRows)).toEqual([
     ["staleReads < 0", "holds", "0 % (0 % to 0.38 %); none of 1,000", ""],
-    ["  warning", "", "the value cannot be below 0, so the claim is interpreted as `= 0`", ""],
   ]);
 });
 

@@ -11,14 +11,27 @@ const NS_PER_MS = 1e6;
 test.each([
   ["p99", { tokens: ["p99"] }],
   ["p99 readrandom", { tokens: ["p99", "readrandom"] }],
-  ["p99 < 5 ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS } }],
-  ["p99<5ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS } }],
-  ["p99.9 < 1 s", { tokens: ["p999"], limit: { side: "below", value: 1000 * NS_PER_MS } }],
-  ["opsPerSec > 50_000", { tokens: ["opsPerSec"], limit: { side: "above", value: 50_000 } }],
+  [
+    "p99 < 5 ms",
+    { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS, isStrict: true } },
+  ],
+  ["p99<5ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS, isStrict: true } }],
+  [
+    "p99.9 < 1 s",
+    { tokens: ["p999"], limit: { side: "below", value: 1000 * NS_PER_MS, isStrict: true } },
+  ],
+  [
+    "opsPerSec > 50_000",
+    { tokens: ["opsPerSec"], limit: { side: "above", value: 50_000, isStrict: true } },
+  ],
   ["readrandom opsPerSec within 3 %", { tokens: ["readrandom", "opsPerSec"], minChange: 0.03 }],
   [
     "p99 < 5 ms within 10 %",
-    { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS }, minChange: 0.1 },
+    {
+      tokens: ["p99"],
+      limit: { side: "below", value: 5 * NS_PER_MS, isStrict: true },
+      minChange: 0.1,
+    },
   ],
 ])("a gate parses %s", (text, expected) => {
   expect(parseMetricRequest(text)).toEqual({ text, ...expected });

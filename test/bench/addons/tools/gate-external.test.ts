@@ -159,11 +159,12 @@ describe("gate ab --command", () => {
     expect(fs.readFileSync(junit, "utf8")).toContain('<failure message="no verdict: ');
   });
 
-  test("passes a removed benchmark in a pipeline, and skips it in JUnit", async () => {
+  test("passes an allowed removal in a pipeline, and skips it in JUnit", async () => {
     const junit = path.join(dir, "junit.xml");
     const harmless = 'false | cat; echo "Error: no cache $$" >&2';
     const command = `${harmless}; ${ifCut("echo Error rate: 0")} | cat`;
-    expect((await gate(WITHOUT_PUT, "--command", command, "--junit", junit)).exit).toBe(0);
+    const flags = ["--command", command, "--junit", junit, "--allow-removed"];
+    expect((await gate(WITHOUT_PUT, ...flags)).exit).toBe(0);
     expect(fs.readFileSync(junit, "utf8")).toMatch(/"BenchmarkPut">\s*<skipped/);
   });
 
@@ -181,7 +182,7 @@ describe("gate ab --command", () => {
   test("lists added and removed benchmarks, and applies a limit to an added one", async () => {
     const head = "BenchmarkGet 100 0\nBenchmarkScan 900 0\n";
     const { exit, out } = await gate(head);
-    expect(exit).toBe(0);
+    expect(exit).toBe(2);
     expect(out).toContain("added in head, so not compared: BenchmarkScan\n");
     expect(out).toContain("removed in head, so not compared: BenchmarkPut\n");
     const limited = await gate(head, "--metrics", "time < 500 ns");
@@ -310,7 +311,7 @@ describe("gate ab --bisect", () => {
   const countCalls = 'echo >> "$CALLS"; wc -l < "$CALLS"';
   const inHead = (command: string) => `[ ! -d .git ] || ${command}`;
   const flickering = `echo "BenchmarkGet 1 5 ns/op $(($(${countCalls}) % 3 / 2)) B/op"`;
-  const noisy = `echo "BenchmarkGet 1 $((100 + $(${countCalls}) * 7 % 11 * 6)) ns/op"`;
+  const noisy = `echo "BenchmarkGet 1 $((100 + $(${countCalls}) * 7 % 11 * 30)) ns/op"`;
 
   test.each([
     ["an equal commit", BASE, [], 0],

@@ -279,18 +279,28 @@ describe("a benchmark that some processes lack", () => {
 });
 
 test.each([
-  [jmh({ get: 100, put: 100 }), jmh({ get: 100 }), /put.*crash.*-foe true/],
-  [go("BenchmarkGet {9}\nBenchmarkPut {9}\nPASS\n"), go("BenchmarkGet {9}\nPASS\n"), /Put.*crash/],
-])("every output says that a removed benchmark may have crashed: %#", async (base, head, text) => {
-  const files = [save(base), save(head)];
-  const summary = path.join(dir, "summary.md");
-  const junit = path.join(dir, "junit.xml");
-  expect(await compare(...files, "--summary", summary, "--junit", junit)).toEqual(result(0, text));
-  const { notes } = JSON.parse((await cli("gate", "compare", ...files, "--json")).out);
-  expect(notes).toContainEqual(expect.stringMatching(text));
-  expect(fs.readFileSync(summary, "utf8")).toMatch(text);
-  expect(fs.readFileSync(junit, "utf8").replaceAll("\n", " ")).toMatch(text);
-});
+  [jmh({ get: 100, put: 100 }), jmh({ get: 100 }), /lacks put.*allow-removed/],
+  [
+    go("BenchmarkGet {9}\nBenchmarkPut {9}\nPASS\n"),
+    go("BenchmarkGet {9}\nPASS\n"),
+    /lacks BenchmarkPut.*allow-removed/,
+  ],
+])(
+  "a removed benchmark fails in every output, unless a flag accepts it: %#",
+  async (base, head, text) => {
+    const files = [save(base), save(head)];
+    const summary = path.join(dir, "summary.md");
+    const junit = path.join(dir, "junit.xml");
+    expect(await compare(...files, "--summary", summary, "--junit", junit)).toEqual(
+      result(2, text),
+    );
+    const { verdict, removed } = JSON.parse((await cli("gate", "compare", ...files, "--json")).out);
+    expect([verdict, removed.length]).toEqual(["insufficient", 1]);
+    expect(await compare(...files, "--allow-removed")).toEqual(result(0, /1 benchmark removed/));
+    expect(fs.readFileSync(summary, "utf8")).toMatch(text);
+    expect(fs.readFileSync(junit, "utf8").replaceAll("\n", " ")).toMatch(text);
+  },
+);
 
 test("a store that finds far fewer keys is not improved", async () => {
   const [base, head] = [15_000, 1].map((found) =>
@@ -428,7 +438,7 @@ describe("Go's format without a trailer", () => {
       expect((await compare(base!, head!))[0]).toBe(1);
       const baseline = write((await cli("gate", "baseline", base!)).out);
       const fewer = save(go(`${header}BenchmarkA {100}\nBenchmarkC {50}\n`));
-      expect(await compare(baseline, fewer)).toEqual(result(0, /removed.*BenchmarkB/));
+      expect(await compare(baseline, fewer)).toEqual(result(2, /removed.*BenchmarkB/));
     },
   );
 

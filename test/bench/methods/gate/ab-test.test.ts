@@ -11,6 +11,8 @@ import {
   compareMetrics,
   DEFAULT_RULES,
 } from "../../../../bench/methods/gate/verdict/comparison.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/verdict/metric-request.ts";
+import { adviseOnNoise } from "../../../../bench/methods/gate/verdict/metric-words.ts";
 import type { GateVerdict } from "../../../../reports/model/commands/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { createNoisyRuns, type Noise } from "./noise.ts";
@@ -45,6 +47,7 @@ async function countVerdicts(gates: number, noise: Noise, slowdown: number, isPa
     const evaluation = await runAbTest({
       ...rules,
       rules: { ...DEFAULT_RULES, ...(isPaired && { isPaired }) },
+      extendsNoisyMetrics: true,
       measure: createSequentialMeasurer((side) => {
         runs++;
         return measure(side);
@@ -182,6 +185,35 @@ describe("runAbTest", () => {
       });
       expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
     }
+  });
+
+  test("gives a noisy main metric more runs, unless they are limited", async () => {
+    const runGate = (extendsNoisyMetrics: boolean) => {
+      const runs = createNoisyRuns({ variation: 0.16, outliers: 0 }, 1, new Random(1));
+      return runAbTest({ ...rules, extendsNoisyMetrics, measure: createSequentialMeasurer(runs) });
+    };
+    const limited = (await runGate(false))!;
+    expect([limited.verdict, limited.metrics[0]!.head.values.length]).toEqual(["insufficient", 20]);
+    expect(adviseOnNoise(limited, (runs) => `${runs > 20}`)).toMatch(/^true; .* --min-change \d+$/);
+    const extended = (await runGate(true))!;
+    expect(extended.verdict).toBe("unchanged");
+    expect(extended.metrics[0]!.head.values.length).toBeGreaterThan(20);
+  });
+
+  test("asks for more uninterrupted runs while a limit is undecided", async () => {
+    const measurePair = createSequentialMeasurer(createNoisyRuns(quiet, 1, new Random(1)));
+    const measureAlone = createNoisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(2));
+    const found = await runAbTest({
+      ...rules,
+      wanted: [parseMetricRequest("p99 < 36 us")!],
+      async measure(order, step) {
+        const pair = (await measurePair(order, step))!;
+        if (step.runs > 3 && !step.hasOpenLimit) return pair;
+        return { ...pair, uninterrupted: await measureAlone("head") };
+      },
+    });
+    expect([found!.verdict, found!.metrics[0]!.isLimitMet]).toEqual(["unchanged", true]);
+    expect(found!.metrics[0]!.head.values.length).toBeGreaterThan(3);
   });
 
   test("does not let an improved metric hide a regressed one", async () => {

@@ -249,6 +249,17 @@ test("finds the base for each event, even if actions/checkout fetched one commit
   expect(findBase(request), "a checkout of one commit").toBe(third);
 });
 
+test("with its default inputs, refuses to measure only ringbench's own engine", () => {
+  repository = path.join(tempDir, "unconnected");
+  fs.mkdirSync(repository);
+  git("init", "--quiet", "--initial-branch", "main");
+  for (const text of ["fast", "slow"]) commit(text, { "store.js": text });
+  const refusal = { status: 64, log: expect.stringMatching(/runs no code of this.*new gate/) };
+  expect(runAction({}, {})).toMatchObject(refusal);
+  const outside = path.join(ROOT, "docs/examples/tiny-engine.ts");
+  expect(runAction({}, { command: `engines --engines ${outside}` })).toMatchObject(refusal);
+});
+
 test("rejects the default branch in pull_request_target; a merge group uses its parent", () => {
   const source = path.join(tempDir, "queue");
   repository = source;
@@ -298,7 +309,7 @@ function captureGateArgs(givenInputs: Readonly<Record<string, string>>): string[
 test("passes `benchmark` as one argument, with its files and without --together", () => {
   const benchmark = "go test -run '^$' -bench \"$(echo .)\" *\necho `done`";
   const files = { "result-file": "my out", "bencher-json": "b.json", "action-json": "a.json" };
-  const common = ["gate", "ab", "--base", "", "--runs", "20", "--fail-on", "regressed"];
+  const common = ["gate", "ab", "--base", "", "--fail-on", "insufficient"];
   expect(captureGateArgs({ benchmark, format: "go", together: "true", ...files })).toEqual([
     ...[...common, "--junit", "gate.xml", "--format", "go"],
     ...Object.entries(files).flatMap(([name, file]) => [`--${name}`, file]),
@@ -308,6 +319,11 @@ test("passes `benchmark` as one argument, with its files and without --together"
     ...[...common, "--junit", "gate.xml"],
     ...["--together", "--", "run", "a.yaml"],
   ]);
+});
+
+test("passes on a number of runs, and accepts removed benchmarks on request", () => {
+  const args = captureGateArgs({ runs: "8", "allow-removed": "true" });
+  expect(args.join(" ")).toContain("--runs 8 --allow-removed");
 });
 
 test("skips the explanation if `explain` is false", () => {

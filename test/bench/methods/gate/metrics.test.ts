@@ -147,8 +147,16 @@ test("one repeat over a limit on the maximum violates it", async () => {
 test("an interrupted head does not pass with the benchmarks that it finished", () => {
   const rows = Array.from({ length: 10 }, (_, i) => ({ ...ROW, run: i + 1 }));
   const complete = makeResult([...rows, ...rows.map((row) => ({ ...row, benchmark: "other" }))]);
-  const getVerdict = (partial: boolean) =>
-    runGate(toRunSet(complete), toRunSet({ ...makeResult(rows), partial })).verdict;
+  const options = {
+    rules: DEFAULT_RULES,
+    wanted: undefined,
+    allowDifferent: false,
+    allowRemoved: true,
+  };
+  const getVerdict = (partial: boolean) => {
+    const head = toRunSet({ ...makeResult(rows), partial });
+    return evaluateRunSets(toRunSet(complete), head, options).verdict;
+  };
   expect([getVerdict(false), getVerdict(true)]).toEqual(["unchanged", "insufficient"]);
 });
 
@@ -250,7 +258,9 @@ describe("an explicitly requested metric", () => {
     expect(runGate(base, { ...head, gate: ["memory within 20 %"] }).verdict).toBe("regressed");
     const found = runGate(roundTripBaseline(base), head, "memory within 20 %");
     expect(formatGateMarkdown(found)).toMatch(/regressed: db fillrandom peakAnonymousBytes \+/);
-    expect(formatGateJunit(found)).toMatch(/<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/);
+    expect(formatGateJunit(found, "insufficient")).toMatch(
+      /<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/,
+    );
     expect(runGate(head, head, "memory < 150 MB").verdict).toBe("regressed");
   });
 
@@ -276,7 +286,7 @@ describe("an explicitly requested metric", () => {
     );
     expect(runGate(roundTripBaseline(few!), many!, "stats.files").verdict).toBe("regressed");
     expect(runGate(many!, few!, "stats.files").verdict).toBe("regressed");
-    expect(runGate(few!, few!, "stats.files < 10", "stats.files > 10").verdict).toBe("unchanged");
+    expect(runGate(few!, few!, "stats.files <= 10", "stats.files >= 10").verdict).toBe("unchanged");
     expect(runGate(few!, few!, "stats.files < 30", "stats.files > 11").verdict).toBe("regressed");
   });
 
@@ -352,7 +362,9 @@ describe("a metric with zeros", () => {
   ] as const)("from %s to %s, %s is %s", (before, after, text, verdict) => {
     const found = runGate(roundTripBaseline(sets[before]), sets[after], text);
     expect(found.verdict).toBe(verdict);
-    expect(formatGateText(found) + formatGateJunit(found)).not.toMatch(/NaN|Infinity/);
+    expect(formatGateText(found) + formatGateJunit(found, "insufficient")).not.toMatch(
+      /NaN|Infinity/,
+    );
   });
 
   test("one run with errors fails gate ab without a second round", async () => {

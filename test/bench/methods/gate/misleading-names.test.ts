@@ -34,8 +34,8 @@ test.each([
 ])("a run is lost although %s reads like a failed check", (_, all, last) => {
   const sound = makeSet(all);
   const lossy = makeSet(all, last);
-  const { verdict, hasLostRuns, notes } = evaluate(sound, lossy);
-  expect([verdict, hasLostRuns]).toEqual(["insufficient", true]);
+  const { verdict, gaps, notes } = evaluate(sound, lossy);
+  expect([verdict, gaps[0]?.name]).toEqual(["insufficient", "unusable runs"]);
   expect(notes.join()).toContain(PHRASE);
 });
 
@@ -43,7 +43,7 @@ test("a baseline stores its lost runs as texts, and they still count", () => {
   const lossy = makeSet({}, { failure: "killed" });
   const stored = JSON.parse(formatBaseline(lossy));
   expect(stored.leftOut).toEqual(["hashlog workloada, run 10 failed: killed"]);
-  expect(evaluate(parseBaseline(stored, "base.json"), lossy).hasLostRuns).toBeUndefined();
+  expect(evaluate(parseBaseline(stored, "base.json"), lossy).gaps).toEqual([]);
 });
 
 test.each([

@@ -20,8 +20,8 @@ function evaluateRecording(name: string) {
   return evaluateRunSets(base!, head!, { rules, wanted, allowDifferent: false });
 }
 
-test("the same version on both sides is unchanged", () => {
-  expect(evaluateRecording("same").verdict).toBe("unchanged");
+test("the same version on both sides shows no change", () => {
+  expect(evaluateRecording("same").metrics.map(({ verdict }) => verdict)).toEqual(["unchanged"]);
 });
 
 test("a head that is 20 % slower has regressed by about that much", () => {

@@ -70,6 +70,7 @@ async function simulate(suite: Suite, seed: number) {
     ...options,
     measure,
     decidesEach: true,
+    extendsNoisyMetrics: true,
     onAnalysis: ({ round, runs }) => analyses.push(`${round}:${runs}`),
   }))!;
   const regressed = evaluation.metrics.filter(({ verdict }) => verdict === "regressed");
@@ -215,9 +216,8 @@ describe("deciding each metric", () => {
       .map(({ name }) => name);
     expect(names.length).toBeGreaterThan(0);
     expect(names.filter((name) => !name.endsWith(" time"))).toEqual([]);
-    expect(formatGateText(evaluation)).toMatch(
-      /\ninconclusive: (Benchmark\d time(, |; )){3}unchanged: 3 metrics\n$/,
-    );
+    expect(formatGateText(evaluation)).toMatch(/\ninsufficient: (Benchmark\d time(, |\n$)){3}/);
+    expect(evaluation.metrics[0]!.head.values).toHaveLength(60);
     // The allocations were decided in an earlier analysis, at another level.
     expect(formatGateText(evaluation)).toContain("with its 95 to 99 % confidence");
   });

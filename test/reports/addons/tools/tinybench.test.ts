@@ -13,7 +13,7 @@ const read = (value: unknown) => TINYBENCH.read(JSON.stringify(value), "out").ru
 
 describe.each([2, 3, 4, 5, 6])("the output of tinybench %i", (version) => {
   const { name, result, table } = loadSample(version);
-  const { mean, p50, p99 } = result.latency ?? result;
+  const { mean, p50, p99, samplesCount: operations } = result.latency ?? result;
 
   it("gives the latencies in ns, from a spread or a nested result", () => {
     const values = { time: mean * 1e6, p99: p99 * 1e6, ...(version > 2 && { p50: p50 * 1e6 }) };
@@ -21,7 +21,7 @@ describe.each([2, 3, 4, 5, 6])("the output of tinybench %i", (version) => {
       ...(version >= 4 ? Object.entries({ runtime: "node", runtimeVersion: "26.10.0" }) : []),
       ...(version >= 6 ? Object.entries({ timestampProviderName: "performanceNow" }) : []),
     ]);
-    const runs = [{ name: "parse", process: 0, values, labels }];
+    const runs = [{ name: "parse", process: 0, values, labels, operations }];
     expect(read([{ name, ...result }])).toEqual(runs);
     expect(read([{ name, result }])).toEqual(runs);
   });

@@ -1,5 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { filterCommand } from "../../../../../bench/addons/tools/command/tool-filters.ts";
+import {
+  addFailOnError,
+  filterCommand,
+} from "../../../../../bench/addons/tools/command/tool-filters.ts";
 import type { Format } from "../../../../../reports/addons/tools/formats.ts";
 
 const filter = (command: string, format: Format, ...names: string[]) =>
@@ -55,4 +58,12 @@ describe("filterCommand", () => {
     expect(filter("cargo bench", "criterion", "a".repeat(200_000))).toBeUndefined();
     expect(filter("cargo bench", "criterion", "a\0")).toBeUndefined();
   });
+});
+
+test.each([
+  ["java -jar b.jar -rf json | tee log", "java -jar b.jar -rf json -foe true | tee log"],
+  ["java -jar b.jar -foe false -rf json", "java -jar b.jar -foe false -rf json"],
+  ["java -jar setup.jar && go test -bench .", "java -jar setup.jar && go test -bench ."],
+])("JMH fails on an error in %s, unless the user decides", (command, expected) => {
+  expect(addFailOnError(command).replace(/ +/g, " ")).toBe(expected);
 });

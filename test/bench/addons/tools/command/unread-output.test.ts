@@ -70,7 +70,7 @@ describe("an output with a result that was not read", () => {
       expect(evaluation.verdict).toBe("insufficient");
       expect(formatGateText(evaluation)).toContain(note);
       expect(formatGateText(evaluation)).toContain("insufficient: an output has results that");
-      expect(formatGateJunit(evaluation, false)).toContain("unread output");
+      expect(formatGateJunit(evaluation, "insufficient")).toContain("unread output");
     }
   });
 

@@ -123,5 +123,5 @@ test("a named benchmark that head has skipped in part is insufficient", async ()
     expect.stringMatching(/\ninsufficient: BenchmarkGet\/big time(;|\n)/),
   ]);
   expect((await gate("BenchmarkGet/small time")).exit).toBe(0);
-  expect((await gate("time")).exit).toBe(0);
+  expect((await gate("time")).exit).toBe(2);
 });

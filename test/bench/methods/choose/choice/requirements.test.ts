@@ -63,9 +63,9 @@ test("limits are parsed with common units and spellings", () => {
   expect(listVerdicts("read p99 < 950 µs, cpu < 2 us", row, row)).toEqual(["kept", "broken"]);
 });
 
-test("a value equal to the limit meets it, and reopen time is in milliseconds", () => {
+test("a value at a strict limit violates it, and reopen time is in milliseconds", () => {
   const row = { reopenMs: 1000, opsPerSec: 50_000 };
-  expect(evaluateLimits("open < 1s, reopen < 999 ms, ops > 50k", row, row)).toMatchObject([
+  expect(evaluateLimits("open <= 1s, reopen < 1s, ops >= 50k", row, row)).toMatchObject([
     { verdict: "kept", interval: [1000, 1000] },
     { verdict: "broken" },
     { verdict: "kept" },

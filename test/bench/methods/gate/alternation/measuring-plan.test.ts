@@ -70,7 +70,7 @@ test.each([
   const { exit, err, headRuns } = await runGate(STEADY, head, `opsPerSec > ${limit} within 5 %`);
   expect(exit, err).toBe(expected);
   expect(headRuns.slice(0, 6).join()).toBe("sliced,whole,sliced,whole,sliced,whole");
-  expect(err).toContain("in slices of milliseconds; limits are checked on 3 uninterrupted runs");
+  expect(err).toContain("in slices of milliseconds; limits are checked on uninterrupted runs");
 });
 
 test("a limit is not met if the uninterrupted runs are unusable", async () => {

@@ -189,7 +189,8 @@ describe("evaluateRunSets", () => {
     const alone = evaluate(createRateSet(low), createRateSet(high));
     expect([alone.verdict, alone.metrics[0]!.p.toFixed(3)]).toEqual(["improved", "0.005"]);
     const among = evaluate(createRateSet(low, low, low, low), createRateSet(high, low, low, low));
-    expect([among.verdict, among.metrics[0]!.adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
+    const { verdict, adjustedP } = among.metrics[0]!;
+    expect([verdict, adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
   });
 
   test("reports no regression if tied values make the interval include a ratio of 1", () => {
@@ -207,7 +208,7 @@ describe("evaluateRunSets", () => {
     const lost = { leftOut: [createLostRun("lsm readrandom, run 3: it failed")] };
     const evaluation = evaluate(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
     expect(evaluation.verdict).toBe("insufficient");
-    expect(evaluation.notes.join()).toContain("the head version has more unusable runs than base");
+    expect(formatGateText(evaluation)).toContain("head has more unusable runs than base");
     expect(evaluate(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
   });
 
@@ -340,7 +341,9 @@ test("an evaluation is formatted for CI as Markdown, JUnit XML and annotations",
   expect(formatGateMarkdown(evaluation)).toMatch(
     /^### ❌ regressed: lsm readrandom opsPerSec -3\d/,
   );
-  expect(formatGateJunit(evaluation)).toContain('tests="2" failures="2" skipped="0"');
+  expect(formatGateJunit(evaluation, "insufficient")).toContain(
+    'tests="2" failures="2" skipped="0"',
+  );
   const [first] = formatGateAnnotations(evaluation);
   expect(first).toMatch(/^::error title=regressed%3A lsm readrandom opsPerSec::regressed: from /);
   expect(first).toContain("%25");
@@ -362,7 +365,8 @@ const slowFirst = (count: number, factor: number, runs: number) =>
   Array.from({ length: runs }, (_, run) => (run < count ? factor : 1));
 
 test.each([
-  ["one extreme run", [0, 1], [1, 20], 20, "unchanged"],
+  ["one extreme run in sixty", [0, 1], [1, 20], 60, "unchanged"],
+  ["one extreme run in twenty", [0, 1], [1, 20], 20, "insufficient"],
   ["two extreme runs", [0, 1], [2, 20], 20, "insufficient"],
   ["a third of the runs extreme", [0, 1], [13, 20], 40, "regressed"],
   ["extreme runs in base too", [1, 15], [2, 20], 20, "unchanged"],
@@ -374,7 +378,9 @@ test.each([
   const evaluation = evaluate(base, makeTimedSet(slowFirst(count, factor, runs)));
   expect(evaluation.verdict).toBe(verdict);
   if (verdict === "unchanged") return;
-  expect(formatGateText(evaluation)).toContain(`${count} of ${runs} runs of head are about 20`);
+  expect(formatGateText(evaluation)).toMatch(
+    new RegExp(`${count} of ${runs} runs of head \\w+ about 20`),
+  );
 });
 
 test("a few extreme runs are inconclusive if another benchmark of base stalls as much", () => {
@@ -399,17 +405,16 @@ test("an extreme repeat in every run of head is a regression, unless base has on
   expect(evaluate(stalling, stalling).verdict).toBe("unchanged");
 });
 
-test("a noisy row reads inconclusive, and a limit met or violated, with the same verdicts", () => {
+test("a noisy metric that was named reads insufficient, and a limit met or violated", () => {
   const factors = [0.8, 1.3, 1, 0.9, 1.2, 1.1, 0.85, 1.25, 0.95, 1.15];
   const base = makeTimedSet(factors);
   const head = makeTimedSet(factors.map((each) => 1.1 * each));
-  const passed = evaluate(base, head, "opsPerSec", "p99 < 1 s");
-  expect([passed.verdict, ...passed.metrics.map(({ verdict }) => verdict)]).toEqual(
-    Array(3).fill("unchanged"),
-  );
-  expect(formatGateText(passed)).toMatch(/opsPerSec .* inconclusive\n.* p99 .* met\n/);
-  expect(formatGateMarkdown(passed)).toMatch(/^### ❔ inconclusive: lsm readrandom opsPerSec\n/);
-  expect(formatGateJunit(passed)).toContain('tests="2" failures="0" skipped="1"');
+  const open = evaluate(base, head, "opsPerSec", "p99 < 1 s");
+  expect(open.verdict).toBe("insufficient");
+  expect(formatGateText(open)).toMatch(/opsPerSec .* insufficient\n.* p99 .* met\n/);
+  expect(formatGateMarkdown(open)).toMatch(/^### ❔ insufficient: .* opsPerSec; met: 1 limit\n/);
+  expect(formatGateJunit(open, "insufficient")).toContain('tests="2" failures="1" skipped="0"');
+  expect(formatGateJunit(open, "regressed")).toContain('tests="2" failures="0" skipped="1"');
   const failed = formatGateText(evaluate(base, head, "p99 < 1 us"));
   expect(failed).toMatch(/ p99 .* violated\n.*\nregressed: /s);
 });
@@ -422,11 +427,12 @@ test("JUnit and annotations name what was not checked", () => {
   const base = join(..."abcdef", "gone");
   const head = { ...join(..."abcdef"), leftOut: [createLostRun("lsm a, run 11: it crashed")] };
   const listSkipped = (...wanted: string[]) => {
-    const junit = formatGateJunit(evaluate(base, head, ...wanted));
+    const junit = formatGateJunit(evaluate(base, head, ...wanted), "regressed");
     return Array.from(junit.matchAll(/name="([^"]*)">\s*<skipped/g), ([, name]) => name);
   };
-  expect(listSkipped()).toEqual(["lsm gone", "unusable runs"]);
-  expect(listSkipped("p99 < 1 s")).toEqual(["lsm gone", "unusable runs"]);
+  const all = ["lsm gone", "unusable runs", "removed benchmarks"];
+  expect(listSkipped()).toEqual(all);
+  expect(listSkipped("p99 < 1 s")).toEqual(all);
   expect(listSkipped("a")).toEqual(["unusable runs"]);
   expect(formatGateAnnotations(evaluate(base, head))).toContain(
     "::warning title=not checked%3A lsm gone::only base has it",

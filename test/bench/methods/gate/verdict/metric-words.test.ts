@@ -48,7 +48,7 @@ function formatOutputs(evaluation: GateEvaluation): string[] {
   return [
     formatGateText(evaluation),
     formatGateMarkdown(evaluation),
-    formatGateJunit(evaluation),
+    formatGateJunit(evaluation, "insufficient"),
     formatGateAnnotations(evaluation).join("\n"),
   ];
 }
@@ -88,7 +88,10 @@ test("a metric that keeps the gate from passing is only insufficient", async () 
 
 test("a noisy secondary metric is only inconclusive, but keeps its verdict in JSON", async () => {
   const blocked = await runGate([same, scattered], 6);
-  const metrics = blocked.metrics.map((metric) => ({ ...metric, family: "secondary" as const }));
+  const metrics = blocked.metrics.map(({ isRequired: _, ...metric }) => ({
+    ...metric,
+    family: "secondary" as const,
+  }));
   const evaluation = { ...blocked, metrics, verdict: "unchanged" as const };
   for (const output of formatOutputs(evaluation))
     expect(listWords(output)).toEqual(["inconclusive"]);

@@ -1,0 +1,55 @@
+// Tests that the runs of other tools meet a limit on latency only under ringbench's own rules.
+
+import fs from "node:fs";
+import { expect, test } from "vitest";
+import { newDir } from "../../cli/new-dir.ts";
+import { cli } from "../../cli/run-cli.ts";
+
+function stress(operations: number, requested: number): string {
+  return [
+    "**** Stress Settings ****\nCommand:\n  Type: write",
+    `Rate:\n  Thread Count: 4\n  OpsPer Sec: ${requested}\n`,
+    "Running WRITE with 4 threads\nResults:\nOp rate : 8000 op/s",
+    `Latency 99th percentile : 8.0 ms\nTotal partitions : ${operations}\nTotal errors : 0\nEND\n`,
+  ].join("\n");
+}
+
+function ycsb(operations: number, requested: number): string {
+  const read = [`Operations, ${operations}`, "AverageLatency(us), 100", "MaxLatency(us), 900"];
+  return [
+    `Command line: -db basic -target ${requested} -t`,
+    `[OVERALL], RunTime(ms), ${operations / 8}\n[OVERALL], Throughput(ops/sec), 8000`,
+    ...[...read, "99thPercentileLatency(us), 800"].map((line) => `[READ], ${line}`),
+    `[READ], Return=OK, ${operations}\n`,
+  ].join("\n");
+}
+
+function dbBench(operations: number, requested: number): string {
+  return [
+    "Keys: 16 bytes each\nValues: 100 bytes each\nEntries: 1000",
+    `Read rate: ${requested} ops/second`,
+    `readrandom : 125.000 micros/op 8000 ops/sec; (${operations} of ${operations} found)`,
+    `Microseconds per read:\nCount: ${operations} Average: 125  StdDev: 1`,
+    `Min: 124  Median: 125  Max: 125\n( 124, 125 ] ${operations} 100% 100%\n`,
+  ].join("\n");
+}
+
+async function gate(output: string) {
+  const file = `${newDir()}.txt`;
+  fs.writeFileSync(file, output);
+  const { exit, out, err } = await cli("gate", "compare", file, "--metrics", "p99 < 10 ms");
+  return [exit, out + err];
+}
+
+test.each([stress, ycsb, dbBench])("%o needs its rate and 100 operations", async (print) => {
+  for (const requested of [0, 8000])
+    expect(await gate(print(800, requested))).toEqual([0, expect.stringMatching(/\nmet: 1 limit/)]);
+  expect(await gate(print(800, 20_000))).toEqual([2, expect.stringContaining("missed its rate")]);
+  expect(await gate(print(80, 0))).toEqual([2, expect.stringContaining("needs 100 operations")]);
+});
+
+test("a p99 of three samples of tinybench meets no limit", async () => {
+  const file = new URL("../../../reports/addons/tools/samples/tinybench-6.txt", import.meta.url);
+  const [tasks = ""] = fs.readFileSync(file, "utf8").split("\n");
+  expect(await gate(tasks)).toEqual([2, expect.stringContaining("but one has 3")]);
+});
