@@ -153,7 +153,7 @@ describe.skipIf(!isInstallEnabled)(
       edit(
         path.join(gateDir, "gated-engine.js"),
         ["// const { Store }", "const { Store }"],
-        ["notConnected();", "new Store();"],
+        ["const Store = notConnected();", ""],
       );
       const short = "readrandom --operations 100000000 --warmup 10 --time 0.2s";
       edit(

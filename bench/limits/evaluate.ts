@@ -1,16 +1,22 @@
 // Evaluates every absolute limit: those of `--need`, `--metrics`, `quorum`, `claims` and `gate`.
 //
 //  1. A limit is met if the whole confidence interval of the runs is within it, violated if the
-//     whole interval is outside, and undecided otherwise.
+//     whole interval is outside, and undecided otherwise. The interval includes the median and the
+//     mean, so that neither a few good nor a few very bad runs are ignored.
 //  2. An upper limit on a maximum or on failures applies to each run, so one run can violate it.
 //  3. A limit of zero is decided by what was observed, because no interval can prove a zero.
 //  4. A latency may be far too low if a run had too few operations for its percentile, or missed
 //     its rate. Such runs can violate an upper limit, but cannot meet it.
 
+import { sum } from "../../engines/sum.ts";
 import { computeSpread } from "../../reports/analysis/groups.ts";
 import { HELD_UP } from "../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../reports/analysis/metrics/late-generator.ts";
-import { type Metric, readSamples } from "../../reports/analysis/metrics/metrics.ts";
+import {
+  type EventCount,
+  type Metric,
+  readSamples,
+} from "../../reports/analysis/metrics/metrics.ts";
 import { findBacklogProblem, isOverloaded } from "../../reports/analysis/overload.ts";
 import {
   countRunsNeeded,
@@ -22,11 +28,13 @@ import {
 import {
   areAllPositive,
   computeSampleVariance,
+  mean,
   type Samples,
 } from "../../reports/analysis/statistics/noise.ts";
 import { geometricMean } from "../../reports/analysis/statistics/ranking.ts";
 import { formatCount } from "../../reports/format.ts";
 import type { Row } from "../../reports/model/result.ts";
+import { computeWilsonInterval } from "../staleness/confidence.ts";
 
 export interface Limit {
   readonly side: "below" | "above";
@@ -44,8 +52,8 @@ export interface LimitEvidence {
   readonly samples: Samples;
   /** For rule 2: the range in which the value of the worst run lies. */
   readonly worstRun?: Interval | undefined;
-  /** A further value that must be within the limit, because the runs' median would hide it. */
-  readonly alsoWithin?: number | undefined;
+  /** Further values that must be within the limit, because the runs' median would hide them. */
+  readonly alsoWithin?: readonly number[];
   /** For rule 4: why the true value may be higher. */
   readonly obstacle?: string | undefined;
 }
@@ -77,29 +85,47 @@ export function evaluateLimit(
   evidence: LimitEvidence,
   options: LimitOptions = {},
 ): EvaluatedLimit {
-  const { samples, worstRun, obstacle } = evidence;
+  const { samples, worstRun, obstacle, alsoWithin = [] } = evidence;
+  const centres = [
+    computeCautiousMean(samples, limit.side),
+    computeSpread([...samples.values()])!.median,
+  ];
   const highest = worstRun?.[1] ?? Math.max(...samples.values());
   const isZero = limit.side === "below" && limit.value === 0;
   const estimate: LimitEstimate = isZero
     ? { measured: highest, interval: [highest, highest] }
-    : estimateForLimit(evidence, options);
+    : estimateForLimit({ ...evidence, alsoWithin: [...alsoWithin, ...centres] }, options);
   const doubt = samples.isLowerBound ? HELD_UP : obstacle;
   const outcome = decideLimit(limit, allowForObstacle(estimate.interval, doubt));
   if (outcome !== "undecided") return { ...estimate, outcome };
   if (doubt !== undefined) return { ...estimate, outcome, obstacle: doubt };
-  return { ...estimate, outcome, runsNeeded: countRunsToDecide([...samples.values()], limit) };
+  const values = [...samples.values()];
+  // If the centres lie on both sides of the limit, more runs of the same kind never decide it.
+  const isSplit = new Set(centres.map((centre) => isWithin(limit, centre))).size > 1;
+  return {
+    ...estimate,
+    outcome,
+    runsNeeded: isSplit ? undefined : countRunsToDecide(values, limit),
+  };
+}
+
+/** Returns the mean that bad runs move most: for a rate, that of the times per operation. */
+export function computeCautiousMean(samples: Samples, side: Limit["side"]): number {
+  const values = [...samples.values()];
+  if (side === "below" || !areAllPositive(values)) return mean(values);
+  return 1 / mean(values.map((value) => 1 / value));
 }
 
 /** With fewer runs, Student's t makes an interval too wide to decide any realistic limit. */
-const INTERVAL_RUNS_MIN = 3;
+export const INTERVAL_RUNS_MIN = 3;
 
 /** The interval includes the measured value, so that no table contradicts a verdict. */
 export function estimateForLimit(evidence: LimitEvidence, options: LimitOptions): LimitEstimate {
-  const { samples, worstRun, alsoWithin } = evidence;
+  const { samples, worstRun, alsoWithin = [] } = evidence;
   const { min, median, max } = computeSpread([...samples.values()])!;
   const isAsIs = options.acceptsFewRuns && samples.size < INTERVAL_RUNS_MIN;
   const [low, high] = isAsIs ? [min, max] : estimateInterval(samples, options);
-  const values = [low, high, median, alsoWithin ?? median];
+  const values = [low, high, median, ...alsoWithin];
   if (worstRun === undefined) {
     return { measured: median, interval: [Math.min(...values), Math.max(...values)] };
   }
@@ -144,9 +170,26 @@ export function readEvidence(
 ): LimitEvidence {
   const samples = readSamples(rows, metric);
   const obstacle = findRowObstacle(rows, metric);
-  if (!metric.limitsEachRun || !isUpper) return { samples, obstacle };
+  const alsoWithin = listShareBounds(countEvents(rows, metric));
+  if (!metric.limitsEachRun || !isUpper) return { samples, obstacle, alsoWithin };
   const floors = rows.map((row) => computeFloor(row, metric, metric.read(row) ?? 0));
   return { samples, obstacle, worstRun: [Math.max(...floors), Math.max(...samples.values())] };
+}
+
+/** Returns undefined unless the metric is the share of some event among the operations. */
+export function countEvents(rows: readonly Row[], metric: Metric): EventCount | undefined {
+  return metric.unit === "share" ? sumEvents(rows.map((row) => metric.count?.(row))) : undefined;
+}
+
+export function sumEvents(runs: readonly (EventCount | undefined)[]): EventCount | undefined {
+  const known = runs.filter((run) => run !== undefined);
+  if (known.length === 0) return undefined;
+  return { count: sum(known, ({ count }) => count), total: sum(known, ({ total }) => total) };
+}
+
+/** Runs that all have 0 % agree perfectly, although a few operations cannot prove a small share. */
+export function listShareBounds(events: EventCount | undefined): number[] {
+  return events === undefined ? [] : computeWilsonInterval(events.count, events.total);
 }
 
 export function findRowObstacle(rows: readonly Row[], metric: Metric): string | undefined {
@@ -157,6 +200,10 @@ export function findRowObstacle(rows: readonly Row[], metric: Metric): string | 
   });
   return obstacles.find(Boolean);
 }
+
+/** Baselines store this text. */
+export const MISSED_RATE =
+  "a run missed its rate, so its latencies are not those of that load; lower the rate";
 
 interface RunFacts {
   /** The number of latencies from which the metric was computed; undefined if it is unknown. */
@@ -169,9 +216,7 @@ export function findRunObstacle(
   { name, kind, samplesMin = 0 }: Metric,
   { operations = samplesMin, hasMissedRate }: RunFacts,
 ): string | undefined {
-  if (kind === "latency" && hasMissedRate) {
-    return "a run missed its rate, so its latencies are not those of that load; lower the rate";
-  }
+  if (kind === "latency" && hasMissedRate) return MISSED_RATE;
   if (operations >= samplesMin) return undefined;
   const needed = `a limit on ${name} needs ${formatCount(samplesMin)} operations in each run`;
   return `${needed}, but one has ${formatCount(operations)}; use longer runs`;

@@ -56,6 +56,8 @@ export const baselineSchema = z.object({
       heldUp: z.array(z.string()).optional(),
       /** Why a metric cannot meet an upper limit, such as too few operations for a percentile. */
       limitObstacles: stringRecord.optional(),
+      /** For a share such as `staleReads`: the events and the operations of all runs. */
+      events: z.record(z.string(), z.object({ count: z.number(), total: z.number() })).optional(),
       /** The part of a metric that is the overhead of a driver, where tables show it. */
       driverShares: z.record(z.string(), z.number().min(0).max(1)).optional(),
       /** In version 1: the metrics whose revision is at least 2. */

@@ -14,10 +14,7 @@ const caseSchema = z.object({
   reason: z.string().optional(),
   /** The fault that a check found in the store, if that is why the claim is undecided. */
   failedCheck: z.string().optional(),
-  /**
-   * The missing input, if that is why the claim is undecided: prediction, partner, metric or usable
-   * latencies.
-   */
+  /** What an undecided claim is missing, if anything: prediction, partner, metric or evidence. */
   lacks: z.string().optional(),
 });
 

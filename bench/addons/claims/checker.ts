@@ -38,11 +38,13 @@ import {
 } from "../../../reports/text/comparison-text.ts";
 import {
   allowForObstacle,
+  computeCautiousMean,
   decideLimit,
   estimateForLimit,
   findRowObstacle,
   type Limit,
   readEvidence,
+  sumEvents,
 } from "../../limits/evaluate.ts";
 import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import { isSimulated } from "../../targets.ts";
@@ -106,9 +108,8 @@ export class ClaimChecker {
       const reason = `a single ${unit} cannot show the noise; add repeats`;
       return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
-    const doubt = other === undefined ? findRowObstacle(cell.rows, metric) : undefined;
-    if (doubt && decide(allowForObstacle(interval, doubt), region, allowed) === "undecided")
-      return { ...createUndecided(doubt), lacks: "usable latencies" };
+    const doubt = findDoubt(check, interval);
+    if (doubt !== undefined) return { ...createUndecided(doubt), lacks: "evidence" };
     const worst = findContraryWorstRatio(check, interval);
     if (worst !== undefined)
       interval = [Math.min(interval[0], worst), Math.max(interval[1], worst)];
@@ -325,12 +326,21 @@ function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] 
 }
 
 function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {
-  if (metric.count === undefined) return undefined;
-  const runs = rows.map((row) => metric.count!(row)!);
-  return {
-    count: runs.reduce((sum, run) => sum + run.count, 0),
-    total: runs.reduce((sum, run) => sum + run.total, 0),
-  };
+  return sumEvents(rows.map((row) => metric.count?.(row)));
+}
+
+/** Returns why a comparison with a number stays undecided although its interval may decide it. */
+function findDoubt({ cell, metric, other, region }: Check, interval: Interval): string | undefined {
+  if (other !== undefined) return undefined;
+  const obstacle = findRowObstacle(cell.rows, metric);
+  const outcome = decide(allowForObstacle(interval, obstacle), region, region);
+  if (outcome === "undecided") return obstacle;
+  const isUpper = !Number.isFinite(region.low);
+  const isLimit = isUpper || !Number.isFinite(region.high);
+  if (outcome === "fails" || !isLimit || metric.count !== undefined) return undefined;
+  const average = computeCautiousMean(readSamples(cell.rows, metric), isUpper ? "below" : "above");
+  const isOutside = decide([average, average], region, region) === "fails";
+  return isOutside ? "most runs support it, but the others move the mean beyond it" : undefined;
 }
 
 /** Whether the cell is a single simulated run, whose values are fully determined by its seed. */

@@ -1,7 +1,7 @@
 // Selects the metrics of another tool that a gate compares, and lists what it leaves unchecked.
 
 import { TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
-import { OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
+import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { formatFirstNames } from "../../../reports/format.ts";
 import { GateError } from "../../methods/gate/gate-error.ts";
 import { getOutputFormat, type MetricRuns, type RunSet } from "../../methods/gate/run-set.ts";
@@ -33,7 +33,10 @@ export const TOOLS_MATCHER: RunMatcher = {
     const { pairs, notes } = selectPairs(base, head, wanted);
     const assumptions = new Set([base, head].flatMap((set) => set.assumptions ?? []));
     return {
-      pairs: [...pairs.map(markUnmatched), ...listUnallowedErrors(base, head, pairs)],
+      pairs: [
+        ...pairs.map(markUnmatched).map(requireP99AtFixedRate),
+        ...listUnallowedErrors(base, head, pairs),
+      ],
       notes: [...notes, ...assumptions],
     };
   },
@@ -69,10 +72,11 @@ function selectPairs(
   const subjects = listSubjects(head);
   const shared = subjects.filter((subject) => indexMetrics(base).has(subject));
   if (shared.length === 0) {
-    const advice =
-      getOutputFormat(head) === "go"
-        ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
-        : "";
+    const removeCores = (name: string) => name.replace(/-\d+$/, "");
+    const before = new Set(listSubjects(base).map(removeCores));
+    const advice = subjects.some((name) => before.has(removeCores(name)))
+      ? "; a Go name ends in the number of cores, which `go test -cpu N` keeps constant"
+      : "; keep the name of at least one benchmark, and rename that one in a later change";
     throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head) + advice);
   }
   const describe = (label: string, names: readonly string[]) =>
@@ -110,6 +114,16 @@ function selectPairs(
       ),
     ],
   };
+}
+
+/** The conditions in which cassandra-stress, db_bench and YCSB state a rate other than 0. */
+const FIXED_RATE = /^(?:(?:rate limit|rate fixed|read rate|write rate): |-target |target=)[1-9]/;
+
+/** The throughput is then an input, which says nothing about a slowdown. */
+function requireP99AtFixedRate(pair: MetricPair): MetricPair {
+  const { metricName, conditions } = pair.head;
+  const isMain = metricName === P99.name && conditions.some((text) => FIXED_RATE.test(text));
+  return isMain ? { ...pair, isRequired: true } : pair;
 }
 
 /** `alignBase` describes in `problem` why base has no runs for a benchmark of head. */

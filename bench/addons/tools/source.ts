@@ -19,7 +19,7 @@ export const TOOLS_SOURCE: RunSource = {
   ...TOOLS_MATCHER,
   formats: FORMATS,
   moreRunsAdvice:
-    "one process is one run, however many results it prints; run the tool about ten times, and " +
+    "one process is one run, however many results it prints, so run the tool again and " +
     "append each output to the file",
   addFlags(command) {
     if (command.name() === "ab") addExternalFlags(command);

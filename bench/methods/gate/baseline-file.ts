@@ -52,7 +52,9 @@ export function formatBaseline(set: RunSet): string {
     const obstacles = group!.flatMap(({ metricName, limitObstacle }) => {
       return limitObstacle ? [[metricName, limitObstacle]] : [];
     });
+    const events = group!.flatMap((runs) => (runs.events ? [[runs.metricName, runs.events]] : []));
     const more = {
+      ...(events.length > 0 && { events: Object.fromEntries(events) }),
       ...(obstacles.length > 0 && { limitObstacles: Object.fromEntries(obstacles) }),
       ...floors,
       ...(heldUp.length > 0 && { heldUp }),
@@ -114,6 +116,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
       const floors = group.floors?.[metric.name];
       const revision = group.revisions[metric.name];
       const driverShare = group.driverShares?.[metric.name];
+      const events = group.events?.[metric.name];
       const limitObstacle = group.limitObstacles?.[metric.name];
       return [
         {
@@ -123,6 +126,7 @@ export function parseBaseline(value: unknown, file: string): RunSet {
           ...(floors?.length === values.length && { floors }),
           ...(driverShare && { driverShare }),
           ...(limitObstacle && { limitObstacle }),
+          ...(events && { events }),
           ...(group.heldUp?.includes(metric.name) && { isHeldUp: true }),
           ...(revision && { revision }),
           ...(isSliced !== undefined && dependsOnSlices(metric) && { isSliced }),

@@ -5,7 +5,7 @@ import type { Clock } from "../../../engines/storage/machine.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkFolder } from "../../system/folders.ts";
 import { planMeasuring } from "./alternation/measuring-plan.ts";
-import { prepareModules } from "./checkout/pair-modules.ts";
+import { checkUsersCode, prepareModules } from "./checkout/pair-modules.ts";
 import { type PairOptions, VersionPair } from "./checkout/version-pair.ts";
 import { type AbTestOptions, type MeasurePair, SIDES, type Side } from "./round.ts";
 import type { GateEvaluationOptions } from "./verdict/evaluation.ts";
@@ -65,6 +65,9 @@ export async function prepareAbTest(
   checkFolder("the folder", "results");
   const { pair, tempDir } = createVersionPair(path.resolve("results"), setup);
   const { args, baseArgs, hasNewEngine } = await prepareModules(pair, benchmark.args, tempDir);
+  // With --allow-different, the settings in the user's experiment are what is gated.
+  const gatesSettings = args[0] === "run" && setup.evaluation.allowDifferent;
+  if (!gatesSettings) await checkUsersCode(pair, args, tempDir);
   if (hasNewEngine)
     setup.warn("an engine does not exist in the base version: treating that engine as new");
   const hasOwnProgram = SIDES.every((side) => findRingbenchEntry(pair.checkouts[side].dir));
@@ -84,7 +87,7 @@ export async function prepareAbTest(
     evaluation: { ...setup.evaluation, ...allowance },
     isBaseEmpty: baseArgs === undefined,
   });
-  if (method !== undefined) setup.warn(method);
+  if (method !== undefined) setup.warn(baseArgs ? method : "only head is measured");
   // The profiled runs must do the same work as the measured ones.
   return { ...abTest, profiled: baseArgs && sides, notes: pair.notes, ...allowance };
 }

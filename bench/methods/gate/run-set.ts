@@ -15,6 +15,7 @@ import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metric
 import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
 import {
+  type EventCount,
   formatMetric,
   listStepMetrics,
   METRICS,
@@ -49,7 +50,7 @@ import { listNotesOfKind } from "../../../reports/stored/rows.ts";
 import { describeGrowth } from "../../../reports/text/cost-notes.ts";
 import { isCritical } from "../../../reports/text/notes.ts";
 import { describeFailedCheck } from "../../../reports/text/wrong-work.ts";
-import { findRowObstacle } from "../../limits/evaluate.ts";
+import { countEvents, findRowObstacle, sumEvents } from "../../limits/evaluate.ts";
 import { suggestConform } from "../../system/conform-advice.ts";
 import { isSimulated } from "../../targets.ts";
 import { checkClientMethods } from "./client-changes.ts";
@@ -137,6 +138,8 @@ export interface MetricRuns extends MetricDefinition {
   readonly isHeldUp?: true | undefined;
   /** Why the values cannot meet an upper limit (bench/limits/evaluate.ts). */
   readonly limitObstacle?: string | undefined;
+  /** For a share: the events and the operations of all runs. */
+  readonly events?: EventCount | undefined;
   /** From `findDriverShare`. */
   readonly driverShare?: number | undefined;
   /** How the values account for failed operations. Absent if no operation failed. */
@@ -359,7 +362,9 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
     const heldUp = isMostlyHeldUp(all) && { isHeldUp: true as const };
     const doubts = { ...late, ...heldUp, ...failed, ...(problem && { problem }) };
     const { limitObstacle } = all.find((runs) => runs.limitObstacle) ?? {};
-    return { ...first, values, worstRepeats, ...doubts, ...(limitObstacle && { limitObstacle }) };
+    const events = sumEvents(all.map((runs) => runs.events));
+    const evidence = { ...(limitObstacle && { limitObstacle }), ...(events && { events }) };
+    return { ...first, values, worstRepeats, ...doubts, ...evidence };
   });
   const leftOut = sets.flatMap((set) => set.leftOut);
   // Each run would repeat the same parts with other numbers.
@@ -417,12 +422,14 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
     const driverShare = findDriverShare(measured, metric);
     const limitObstacle = findRowObstacle(measured, metric);
+    const events = countEvents(measured, metric);
     return {
       ...shared,
       ...createMetricLabels(subject, metric),
       values,
       ...(driverShare && { driverShare }),
       ...(limitObstacle && { limitObstacle }),
+      ...(events && { events }),
       ...(hasLowerBounds(measured, metric) && { isHeldUp: true as const }),
       ...getDefinition(metric),
       ...(floors.some((floor, run) => floor < values[run]!) && { floors }),

@@ -21,6 +21,10 @@ function offer(ratePerSec: number): Partial<Row> {
   return { loop: { kind: "open", ratePerSec, arrivals: "constant", clients: 8, invalid: false } };
 }
 
+function countReads(reads: number): Partial<Row> {
+  return { staleness: { reads, staleReads: 0 } as NonNullable<Row["staleness"]> };
+}
+
 export const LIMIT_CASES: readonly [title: string, limit: string, rows: Row[], LimitOutcome][] = [
   ["a limit above steady runs", "p99 < 10 ms", createRows(FAST), "met"],
   ["a limit below steady runs", "p99 < 10 ms", createRows(SLOW), "violated"],
@@ -30,6 +34,14 @@ export const LIMIT_CASES: readonly [title: string, limit: string, rows: Row[], L
     createRows([...FAST, 9e3, 9e3, 9e3, 9e3]),
     "undecided",
   ],
+  [
+    "one very bad run in forty",
+    "p99 < 10 ms",
+    createRows([...Array(39).fill(1), 9e3]),
+    "undecided",
+  ],
+  ["no stale read in a few", "staleReads < 1 %", createRows(FAST, countReads(20)), "undecided"],
+  ["no stale read in many", "staleReads < 1 %", createRows(FAST, countReads(2000)), "met"],
   ["a maximum with one bad run", "max < 10 ms", createRows([...FAST, 11]), "violated"],
   ["a value at a strict limit", "errors < 1", createRows(FAST, { errors: 1 }), "violated"],
   ["a value at an inclusive limit", "errors <= 1", createRows(FAST, { errors: 1 }), "met"],

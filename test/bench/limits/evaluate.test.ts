@@ -50,6 +50,10 @@ test.each(LIMIT_CASES)(
   },
 );
 
+test("a gate reads `read p99` as --need does", () => {
+  expect(gate("read p99 < 1 s", toRunSet(makeResult(createRows([1, 1, 1])))).limit).toBe("met");
+});
+
 test.each([
   [[9], "met"],
   [[1, 9], "met"],

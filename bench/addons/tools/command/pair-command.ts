@@ -2,8 +2,8 @@
 //
 //  1. Build head, and then base.
 //  2. Replace each path into another version with a variable, which has a value for each side.
-//  3. If both still share a file that could be the measured code, probe the command without the
-//     version's code (pair-probe.ts).
+//  3. Probe the command without the version's code (pair-probe.ts), and its single steps too if
+//     both versions still share a file that could be the measured code.
 //  4. List the shared code that is still in doubt (pair-doubts.ts).
 
 import fs from "node:fs";
@@ -34,7 +34,7 @@ import {
   listCommonData,
   listPrograms,
 } from "./pair-files.ts";
-import { probeCommand, probeSteps, searchStep } from "./pair-probe.ts";
+import { probeCommand, probeSteps, probeUnsharedCommand, searchStep } from "./pair-probe.ts";
 
 /**
  * @param tempDir a folder outside both versions
@@ -78,8 +78,7 @@ export async function prepareCommand(
   const doubts: string[] = [];
   for (const side of SIDES) {
     const scripts = findPinnedScripts(pair, side, given.command);
-    // The folder is as deep as the version's, so that `cd ../.. && rm -r build` stays in ours.
-    const dir = path.join(tempDir, `probe-${side}`, pair.paths.dirs[side].replace(/[^/]+/g, "_"));
+    const dir = nameProbeFolder(pair, side, tempDir);
     const probe = { pair, side, prepared, dir };
     if (!pair.comparesVariables) doubts.push(...listEditableInstalls(probe));
     for (const file of pair.borrowed[side]) if (isStated(file)) pair.borrowed[side].delete(file);
@@ -102,7 +101,22 @@ export async function prepareCommand(
     });
     doubts.push(...(await listDoubts(probe)));
   }
+  const namesVersion = command !== given.command || doubts.length > 0;
+  if (!namesVersion) await checkNeedsVersion(pair, prepared, tempDir);
   return { ...prepared, doubts: [...new Set(doubts)].filter((file) => !isStated(file)) };
+}
+
+async function checkNeedsVersion(pair: VersionPair, prepared: PreparedCommand, tempDir: string) {
+  if (!pair.hasSameEnvironment || SIDES.some((side) => pair.borrowed[side].size > 0)) return;
+  // Only base has its own values for the inherited variables, which the probe must redirect too.
+  const dir = nameProbeFolder(pair, "base", tempDir);
+  fs.mkdirSync(dir, { recursive: true });
+  await probeUnsharedCommand({ pair, side: "base", prepared, dir });
+}
+
+/** The folder is as deep as the version's, so that `cd ../.. && rm -r build` stays in ours. */
+function nameProbeFolder(pair: VersionPair, side: Side, tempDir: string): string {
+  return path.join(tempDir, `probe-${side}`, pair.paths.dirs[side].replace(/[^/]+/g, "_"));
 }
 
 function redirectCommand(pair: VersionPair, { command, resultFile }: ExternalCommand) {

@@ -43,9 +43,22 @@ export async function probeCommand(probe: Probe): Promise<void> {
   probe.pair.options.warn(
     `checking in a folder without code that ${shared} is not the measured code`,
   );
+  if (await succeedsWithoutCode(probe)) throw createSharedError(probe, "--command");
+}
+
+/** @throws GateError GATE_VERSION if a command that names no shared file needs no version either */
+export async function probeUnsharedCommand(probe: Probe): Promise<void> {
+  if (!(await succeedsWithoutCode(probe))) return;
+  throw new GateError(
+    "GATE_VERSION",
+    "--command reports its results in a folder without your code too, so the gate would pass " +
+      "any change; make it measure its working directory",
+  );
+}
+
+function succeedsWithoutCode(probe: Probe): Promise<boolean> {
   const script = `(\n${probe.prepared.command}\n) && . ${RECORD_SUCCESS}`;
-  if (await runProbe(probe, `. ${START_PROBE}`, script))
-    throw createSharedError(probe, "--command");
+  return runProbe(probe, `. ${START_PROBE}`, script);
 }
 
 /** @throws GateError GATE_VERSION if a shared step reports a result without the version's code */

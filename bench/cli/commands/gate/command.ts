@@ -10,7 +10,7 @@ import {
   mergeRuns,
   type RunSet,
 } from "../../../methods/gate/run-set.ts";
-import { evaluateRunSets } from "../../../methods/gate/verdict/evaluation.ts";
+import { evaluateRunSets, getRequestedMetrics } from "../../../methods/gate/verdict/evaluation.ts";
 import { adviseOnNoise } from "../../../methods/gate/verdict/metric-words.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import { createGateAbCommand } from "./ab.ts";
@@ -67,17 +67,19 @@ function createCompareCommand(context: GateContext, done: (exit: Exit) => void):
     async (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
       parseFailOn(flags);
       const options = parseEvaluationOptions(context, flags);
-      if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
-        throw new UsageError(
-          'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
-        );
-      }
+      const hasNoBase = head === undefined;
       const evaluation = await reportErrors(flags, () => {
         const before = readRunSet(context, base, flags);
+        const wanted = options.wanted ?? getRequestedMetrics(before);
+        if (hasNoBase && !wanted?.every(({ limit }) => limit !== undefined)) {
+          throw new UsageError(
+            "compare requires <head>, unless every metric has a limit, as in " +
+              '--metrics "p99 < 5 ms"',
+          );
+        }
         const after = head === undefined ? before : readRunSet(context, head, flags);
-        return evaluateRunSets(...redactRunSets(before, after), options);
+        return evaluateRunSets(...redactRunSets(before, after), { ...options, hasNoBase });
       });
-      const hasNoBase = head === undefined;
       const moreRuns =
         findSource(evaluation.head.configuration, context.source)?.moreRunsAdvice ??
         "--repeat adds runs to a result";

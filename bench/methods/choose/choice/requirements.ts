@@ -225,7 +225,7 @@ function checkLimit(rows: readonly Row[], options: LimitCheck): LimitVerdict {
     const uncounted = describeUncountedMetric(rows, metric);
     return { verdict: "undecided", ...(uncounted && { problem: uncounted }) };
   }
-  const alsoWithin = metric.readStrict?.(rows);
+  const alsoWithin = [evidence.alsoWithin ?? [], metric.readStrict?.(rows) ?? []].flat();
   const found = evaluateLimit(limit, { ...evidence, alsoWithin }, { errorRate });
   const { outcome, measured, obstacle, runsNeeded } = found;
   if (obstacle !== undefined) return { verdict: "undecided", problem: obstacle };

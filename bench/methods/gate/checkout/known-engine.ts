@@ -8,9 +8,10 @@ import { UNKNOWN_ENGINE } from "../gate-error.ts";
 
 // Lets the engine's module import "ringbench" even if the package is not installed there.
 registerSelfImports();
-// An engine that exists but fails to load counts as known; its first run reports the error.
+// An engine that exists but fails to load counts as known; its first run reports the error. The
+// exception is an adapter from `new gate` that has no store yet, which is new once it gets one.
 const isUnknown = await loadEngine(process.argv[2]!).then(
   () => false,
-  (error) => error.code === "ENGINE_UNKNOWN",
+  (error) => [error, error.cause].some((each) => each?.code === "ENGINE_UNKNOWN"),
 );
 process.exit(isUnknown ? UNKNOWN_ENGINE : 0);

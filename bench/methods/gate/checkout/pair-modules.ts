@@ -4,6 +4,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
+import { isBuiltInEngine } from "../../../../engines/registry.ts";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
 import { GateError } from "../gate-error.ts";
 import { SIDES, type Side } from "../round.ts";
@@ -74,7 +75,6 @@ export async function prepareModules(
     }
   }
   await checkSharedModules(pair, tempDir);
-  await checkUsersCode(pair, prepared.args, tempDir);
   const listTexts = (side: Side, list: readonly string[] = []) =>
     list.map((arg, index) => readExperiment(pair, side, list, index) ?? arg);
   await provideDriverFolders(pair, {
@@ -185,24 +185,48 @@ async function runsWithoutVersion(pair: VersionPair, file: string, tempDir: stri
 }
 
 /** @throws GateError GATE_VERSION if nothing that is measured comes from the versions */
-async function checkUsersCode(pair: VersionPair, args: readonly string[], tempDir: string) {
-  const hasOwnProgram = SIDES.every((side) => findRingbenchEntry(pair.paths.dirs[side]));
-  if (hasOwnProgram || !pair.hasSameEnvironment || args.some(namesDriverFolder)) return;
-  const roots = SIDES.flatMap((side) => pair.paths.listOwnRoots(side));
-  // A plain word may be the name of a file by chance, and a folder may only be for the data.
-  const named = args.flatMap((arg) => pair.searchText("head", arg));
-  const files = named.filter(
-    ({ text, file }) => /[./]/.test(text) && readStamp(file) !== undefined,
-  );
-  if (files.some(({ file }) => roots.some((root) => isInside(root, fs.realpathSync(file))))) return;
-  for (const name of listMeasuredNames(args)) {
-    // An adapter outside the versions may still load the store from its working directory.
-    const file = path.resolve(pair.paths.dirs.head, name);
-    if (!fs.existsSync(file) || !(await runsWithoutVersion(pair, file, tempDir))) return;
-  }
+export async function checkUsersCode(pair: VersionPair, args: readonly string[], tempDir: string) {
+  if (!pair.hasSameEnvironment || gatesRingbench(pair)) return;
+  // An experiment only names what is measured.
+  const texts = args.map((arg, index) => readExperiment(pair, "head", args, index) ?? arg);
+  if (texts.some((text) => namesDriverFolder(text) || namesOwnFile(pair, text))) return;
+  // An adapter outside the versions may still load the store from its working directory.
+  for (const { file } of texts.flatMap((text) => searchModules(pair, "head", text)))
+    if (!(await runsWithoutVersion(pair, file, tempDir))) return;
+  // The first run reports an engine or an experiment that does not exist.
+  const { head } = pair.paths.dirs;
+  if (listMeasuredNames(args).some((name) => !fs.existsSync(path.resolve(head, name)))) return;
   throw new GateError(
     "GATE_VERSION",
     `"${args.join(" ")}" runs no code of this project, so the gate would pass any change; run ` +
       "`ringbench new gate .` to connect your store, or name your benchmark with --command",
   );
+}
+
+/** Whether the versions are ringbench's source, or have installed different builds of it. */
+function gatesRingbench({ paths }: VersionPair): boolean {
+  const [base, head] = SIDES.map((side) => findRingbenchEntry(paths.dirs[side]));
+  if (base === undefined || head === undefined) return false;
+  if (base.endsWith(".ts") || head.endsWith(".ts")) return true;
+  const [before, after] = [base, head].map((entry) => {
+    const cwd = path.join(entry, "../../..");
+    const files = fs.globSync("**/*.js", { cwd }).sort();
+    return files.map((file) => fs.readFileSync(path.join(cwd, file), "latin1")).join();
+  });
+  return before !== after;
+}
+
+/** Whether a text names a file or an installed package of a version. */
+function namesOwnFile(pair: VersionPair, text: string): boolean {
+  const roots = SIDES.flatMap((side) => pair.paths.listOwnRoots(side));
+  // A plain word may be the name of a file by chance, and a folder may only be for the data.
+  const hasFile = pair.searchText("head", text).some(({ text: word, file }) => {
+    if (!/[./]/.test(word) || readStamp(file) === undefined) return false;
+    return roots.some((root) => isInside(root, fs.realpathSync(file)));
+  });
+  const isPackage = (word: string) => {
+    if (word === "ringbench" || isBuiltInEngine(word)) return false;
+    return fs.existsSync(path.join(pair.paths.dirs.head, "node_modules", word, "package.json"));
+  };
+  return hasFile || (text.match(/@?\w[\w./-]*/g) ?? []).some(isPackage);
 }

@@ -66,7 +66,7 @@ export interface MetricVerdict extends MetricPair {
   /** For `insufficient`: approximate number of runs per side that would suffice. */
   readonly runsNeeded?: number;
   /** The strictest limit that head violates, and the violating value. */
-  readonly violation?: { readonly limit: number; readonly value: number };
+  readonly violation?: { readonly limit: string; readonly value: number };
   /** Whether head meets all limits of the metric. */
   readonly isLimitMet?: true;
   /**
@@ -490,7 +490,11 @@ function checkExtremeRuns(
   const reason = describeExtremeRuns(extremeRuns, head.values.length);
   if (p * metrics <= alpha) return { verdict: "regressed", reason, extremeRuns };
   const isLikely = p * metrics <= LIKELY_ALPHA;
-  if (!isLikely && (count === 1 || !isHeadAlone)) return { reason, ...outcome, extremeRuns };
+  if (!isLikely && (count === 1 || !isHeadAlone)) {
+    // A stall may cost more than the other runs have gained.
+    const verdict = isHeadAlone && outcome.verdict === "improved" ? "unchanged" : outcome.verdict;
+    return { reason, ...outcome, verdict, extremeRuns };
+  }
   // A few extreme values of p99 are common, and must not block a verdict on the throughput.
   const wasBlocking = outcome.verdict === "insufficient" && !outcome.isTooNoisy;
   const isTooNoisy = !wasBlocking && p > LIKELY_ALPHA;

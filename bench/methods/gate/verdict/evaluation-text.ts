@@ -187,12 +187,12 @@ function listInconclusive(evaluation: GateEvaluation): MetricVerdict[] {
 }
 
 function appearsWorse(metric: MetricVerdict): boolean {
+  if (metric.isLimitOnly) return false;
   return metric.interval?.every((end) => computeRegression(metric, end) > 0) ?? false;
 }
 
 /** Returns an empty string if no metric was shown to be unchanged. */
-function describeUnchanged({ metrics, rules, hasNoBase }: ReportedEvaluation): string {
-  if (hasNoBase) return "";
+function describeUnchanged({ metrics, rules }: GateEvaluation): string {
   const shown = metrics.filter(
     (each) => each.verdict === "unchanged" && !each.isLimitOnly && !isUnresolved(each, rules),
   );
@@ -224,8 +224,7 @@ function describeOutcome(metric: MetricVerdict): string {
   const { verdict, violation, head, medians, ratio, extremeRuns } = metric;
   const format = (value: number | undefined) => formatGateValue(head.unit, value);
   if (verdict === "new") return format(medians[1]);
-  if (violation !== undefined)
-    return `${format(violation.value)}, limit ${format(violation.limit)}`;
+  if (violation !== undefined) return `${format(violation.value)}, limit ${violation.limit}`;
   if (verdict === "regressed" && extremeRuns !== undefined)
     return `in ${extremeRuns.count} of ${head.values.length} runs`;
   return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatEstimate(metric);

@@ -19,6 +19,7 @@ import {
   omitTraceMappings,
   TRACE_SETTING,
 } from "../../../../reports/stored/gate-keys.ts";
+import { MISSED_RATE } from "../../../limits/evaluate.ts";
 import { explainUnlikeClients, explainUnlikeDefinitions } from "../client-changes.ts";
 import type { ExcludedRun } from "../excluded-runs.ts";
 import { GateError } from "../gate-error.ts";
@@ -98,6 +99,8 @@ export interface GateEvaluationOptions extends SelectionOptions {
   readonly matcher?: RunMatcher | undefined;
   /** Whether differences in machine and settings are only reported, instead of causing an error. */
   readonly allowDifferent: boolean;
+  /** Whether head also serves as base, because only its limits are to be checked. */
+  readonly hasNoBase?: boolean;
   /** Restricts the selected metrics to these names; the default is all. */
   readonly only?: ReadonlySet<string>;
   /** The runs of head for its absolute limits, if its other runs were in time slices. */
@@ -127,7 +130,10 @@ export function evaluateRunSets(
   const selected = requireMainMetrics(chosen).filter(
     (pair) => !only || only.has(pair.name) || pair.head.wrongWork,
   );
-  const defined = selected.map((pair) => moveLimits(separateDefinitions(pair), uninterrupted));
+  const defined = selected.map((pair) => {
+    if (options.hasNoBase) return omitBase({ ...pair, isLimitOnly: true });
+    return moveLimits(separateDefinitions(pair), uninterrupted);
+  });
   const pairs = options.allowDifferent ? defined : defined.map(separateUnlikeClients);
   if (chosen.length === 0) throw new GateError("GATE_INCOMPARABLE", describeNoOverlap(base, head));
   const differences = checkDifferences(listDifferences(base, head, pairs), pairs, options);
@@ -268,6 +274,13 @@ function correctForWorkDone(
   }
   const { kind } = getMetric(metric.head);
   if (kind === "outcome" || metric.violation !== undefined) return metric;
+  const [baseMissed, headMissed] = [metric.base, metric.head].map(
+    ({ limitObstacle }) => limitObstacle === MISSED_RATE,
+  );
+  if (headMissed && !baseMissed && metric.verdict !== "regressed" && !metric.isLimitOnly) {
+    const { runsNeeded: _, isTooNoisy: __, ...rest } = metric;
+    return { ...rest, verdict: "insufficient", reason: MISSED_RATE };
+  }
   const find = (name: string) => findPair(...sets, metric.head.of, name);
   const reads = find(FOUND_READS.name);
   const workDifference =
@@ -317,7 +330,7 @@ function describeExcludedRuns(side: string, leftOut: readonly ExcludedRun[]): st
 }
 
 /** Returns the metrics listed in the `gate` field of the result's experiment. */
-function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undefined {
+export function getRequestedMetrics({ gate }: RunSet): readonly MetricRequest[] | undefined {
   return gate?.map((text) => {
     const wanted = parseMetricRequest(text);
     if (wanted !== undefined) return wanted;

@@ -1,7 +1,8 @@
 // Checks the runs of head against the absolute limits of a metric.
 
+import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare.ts";
 import { restoreSamples } from "../../../../reports/analysis/statistics/noise.ts";
-import { evaluateLimit } from "../../../limits/evaluate.ts";
+import { evaluateLimit, INTERVAL_RUNS_MIN, listShareBounds } from "../../../limits/evaluate.ts";
 import { findWorst, formatGateValue, getMetric } from "../run-set.ts";
 import type { MetricPair } from "./selection.ts";
 
@@ -9,7 +10,7 @@ import type { MetricPair } from "./selection.ts";
 export interface LimitVerdict {
   readonly verdict: "regressed" | "insufficient" | "unchanged";
   readonly reason: string;
-  readonly violation?: { readonly limit: number; readonly value: number };
+  readonly violation?: { readonly limit: string; readonly value: number };
   readonly isLimitMet?: true;
   readonly isIncomparable?: true;
   readonly isTooNoisy?: true;
@@ -23,35 +24,35 @@ export function checkLimits(pair: MetricPair, errorRate: number): LimitVerdict |
   if (limits.length === 0 || head.values.length === 0) return undefined;
   const { count, limitsEachRun } = getMetric(head);
   const worst = limitsEachRun || count !== undefined ? findWorst(head) : undefined;
+  // One process may have printed many results, which its median would hide.
+  const hasFewRuns = head.values.length < INTERVAL_RUNS_MIN;
   const evidence = {
     samples: restoreSamples(head.values.entries()),
     worstRun: worst === undefined ? undefined : ([worst, worst] as const),
     obstacle: head.limitObstacle,
+    alsoWithin: [...listShareBounds(head.events), ...(hasFewRuns ? (head.worstRepeats ?? []) : [])],
   };
-  const all = limits.map((limit) => {
-    return {
-      limit: limit.value,
-      ...evaluateLimit(limit, evidence, { errorRate, acceptsFewRuns: true }),
-    };
-  });
-  const { limit, outcome, measured, interval, obstacle, runsNeeded } =
+  const options = { errorRate, acceptsFewRuns: true };
+  const all = limits.map((given) => ({ given, ...evaluateLimit(given, evidence, options) }));
+  const { given, outcome, measured, interval, obstacle, runsNeeded } =
     all.find((each) => each.outcome === "violated") ??
     all.find((each) => each.outcome === "undecided") ??
     all[0]!;
   const format = (value: number) => formatGateValue(head.unit, value);
-  const statistic = worst === undefined ? "the median" : "the worst run";
+  const sign = `${given.side === "below" ? "<" : ">"}${given.isStrict ? "" : "="}`;
+  const limit = `${sign} ${format(given.value)}`;
   if (outcome === "violated") {
-    const reason = `${statistic} violates the limit of ${format(limit)}`;
+    const clause = worst === undefined ? "the runs violate" : "a run violates";
+    const reason = `${clause} the limit ${limit}`;
     return { verdict: "regressed", reason, violation: { limit, value: measured } };
   }
   if (gap !== undefined && pair.isLimitOnly) return { verdict: "insufficient", reason: gap };
-  if (outcome === "met") {
-    const reason = `${statistic} is within the limit of ${format(limit)}`;
-    return { verdict: "unchanged", reason, isLimitMet: true };
-  }
+  if (outcome === "met")
+    return { verdict: "unchanged", reason: `the runs meet the limit ${limit}`, isLimitMet: true };
   if (obstacle !== undefined)
     return { verdict: "insufficient", reason: obstacle, isIncomparable: true };
-  const range = interval.map(format).join(" to ");
-  const reason = `the runs allow any value from ${range}, and the limit is ${format(limit)}`;
-  return { verdict: "insufficient", reason, isTooNoisy: true, ...(runsNeeded && { runsNeeded }) };
+  const range = [...new Set(interval.map(format))].join(" to ");
+  const reason = `the limit ${limit} lies within the uncertainty of the runs (${range})`;
+  const isPractical = runsNeeded !== undefined && runsNeeded < RUNS_NEEDED_MAX;
+  return { verdict: "insufficient", reason, isTooNoisy: true, ...(isPractical && { runsNeeded }) };
 }

@@ -70,6 +70,9 @@ export function adviseOnNoise(
     (metric) => isBlocking(metric, { metrics, rules }) && needsMoreRuns(metric, rules),
   );
   if (verdict !== "insufficient" || open.length === 0) return undefined;
+  // No practical number of runs decides such a limit.
+  if (open.some((metric) => hasOpenLimit(metric) && metric.runsNeeded === undefined))
+    return undefined;
   const advice = adviseRuns(Math.max(...open.map((metric) => estimateRunsNeeded(metric, rules))));
   const isTooWide = (metric: MetricVerdict) =>
     isUnresolved(metric, rules) && (metric.extremeRuns ?? metric.minChange) === undefined;
@@ -82,9 +85,13 @@ export function adviseOnNoise(
 /** Half of the gates would fail with just enough runs. With this many times more, a fifth do. */
 const POWER_FACTOR = 2;
 
+/** In this many times the runs, stalls either recur often enough to count, or prove rare. */
+const STALL_RUNS_FACTOR = 4;
+
 function estimateRunsNeeded(metric: MetricVerdict, rules: GateRules): number {
   const { runsNeeded, ratio, interval, head } = metric;
   const runs = head.values.length;
+  if (metric.extremeRuns !== undefined) return STALL_RUNS_FACTOR * runs;
   if (runsNeeded !== undefined) return Math.max(runs + 1, runsNeeded);
   if (ratio === undefined || interval === undefined) return POWER_FACTOR * runs;
   const change = Math.log1p(computeRegression(metric, ratio));

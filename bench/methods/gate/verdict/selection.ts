@@ -400,7 +400,8 @@ interface Selector extends MetricRequest {
  * @param subjects the names of all stores and benchmarks, such as `lsm readrandom`
  */
 export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly string[]): Selector {
-  const { text, tokens, limit, minChange, hasNoMetric } = wanted;
+  const { text, limit, minChange, hasNoMetric } = wanted;
+  const tokens = joinP99Kind(wanted.tokens, subjects);
   const named = findMetricToken(tokens);
   const token = named && tokens[named.index]!;
   const isAmbiguous =
@@ -433,6 +434,15 @@ export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly s
     namesMetric: metric !== undefined,
     note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
   };
+}
+
+/** As in `--need`, `read p99` is the metric `readP99`, unless a benchmark is called `read`. */
+function joinP99Kind(tokens: readonly string[], subjects: readonly string[]): readonly string[] {
+  const [kind = "", name] = tokens.slice(-2);
+  if (!["read", "write"].includes(kind) || name !== P99.name) return tokens;
+  const matches = createNameMatcher(kind, subjects);
+  const isSubject = subjects.some((subject) => subject.split(" ").some(matches));
+  return isSubject ? tokens : [...tokens.slice(0, -2), `${kind}P99`];
 }
 
 /**

@@ -13,6 +13,7 @@ useCliProcess();
 
 /** Runs hundreds of times, so it starts no program. The filter matches whole names. */
 const FAKE_GO = `#!/bin/sh
+[ -f results.txt ] || exit 1
 echo "$PWD|$*|$CRITERION_HOME|$CARGO_TARGET_DIR" >> "$CALLS"
 pattern=.
 while [ $# -gt 0 ]; do [ "$1" != -bench ] || pattern=$2; shift; done
@@ -242,12 +243,23 @@ describe("gate ab --command", () => {
     expect([afterKill.exit, afterKill.err]).toEqual([64, expect.stringContaining("rename it")]);
   });
 
+  test("refuses a command that reports the same without the code", async () => {
+    const { exit, err } = await gate(
+      BASE,
+      "--command",
+      `cd ${dir}/base && ${COMMAND}`,
+      "--base",
+      "main",
+    );
+    expect([exit, err]).toEqual([64, expect.stringContaining("without your code")]);
+  });
+
   test("gives extra runs only to a metric that has a direction", async () => {
     const noise = '$(echo >> "$CALLS"; wc -l < "$CALLS") % 2 * 100';
     const value = `${noise} + $([ -d .git ] && echo 130 || echo 100)`;
     const countRuns = async (unit: string, metric: string) => {
       fs.rmSync(path.join(dir, "calls"), { force: true });
-      const command = `echo "BenchmarkGet 1 $((${value})) ${unit}"`;
+      const command = `test -f results.txt && echo "BenchmarkGet 1 $((${value})) ${unit}"`;
       const flags = ["--command", command, "--metrics", metric, "--runs", "6", "--json"];
       await gate(BASE, ...flags);
       return fs.readFileSync(path.join(dir, "calls")).length / 2;
@@ -280,7 +292,7 @@ describe("gate ab --command", () => {
     ["echo nothing here", [], /no benchmark in a known format.*nothing here/],
     ["echo waiting; trap '' TERM; sleep 600", ["--timeout", "2s"], /did not end within 2.*waiting/],
     ["printf 'BenchmarkA 10 5 ns/op\\nBenchmarkB 10 5'", [], /line 2/],
-    [`${COMMAND}; echo "BenchmarkN$$ 1 5 ns/op"`, [], /only some runs of head report BenchmarkN/],
+    [`${COMMAND} && echo "BenchmarkN$$ 1 5 ns/op"`, [], /only some runs of head report BenchmarkN/],
   ])("reports the command `%s` as an error", async (command, flags, message) => {
     const { exit, out, err } = await gate(BASE, "--command", command, ...flags);
     expect([exit, out, err.trim().split("\n").at(-1)]).toEqual([
@@ -310,8 +322,9 @@ describe("gate ab --command", () => {
 describe("gate ab --bisect", () => {
   const countCalls = 'echo >> "$CALLS"; wc -l < "$CALLS"';
   const inHead = (command: string) => `[ ! -d .git ] || ${command}`;
-  const flickering = `echo "BenchmarkGet 1 5 ns/op $(($(${countCalls}) % 3 / 2)) B/op"`;
-  const noisy = `echo "BenchmarkGet 1 $((100 + $(${countCalls}) * 7 % 11 * 30)) ns/op"`;
+  const print = "test -f results.txt && echo";
+  const flickering = `${print} "BenchmarkGet 1 5 ns/op $(($(${countCalls}) % 3 / 2)) B/op"`;
+  const noisy = `${print} "BenchmarkGet 1 $((100 + $(${countCalls}) * 7 % 11 * 30)) ns/op"`;
 
   test.each([
     ["an equal commit", BASE, [], 0],

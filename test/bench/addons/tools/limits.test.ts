@@ -5,12 +5,13 @@ import { expect, test } from "vitest";
 import { newDir } from "../../cli/new-dir.ts";
 import { cli } from "../../cli/run-cli.ts";
 
-function stress(operations: number, requested: number): string {
+function stress(operations: number, requested: number, p99Ms = 8, rate = 8000): string {
   return [
     "**** Stress Settings ****\nCommand:\n  Type: write",
     `Rate:\n  Thread Count: 4\n  OpsPer Sec: ${requested}\n`,
-    "Running WRITE with 4 threads\nResults:\nOp rate : 8000 op/s",
-    `Latency 99th percentile : 8.0 ms\nTotal partitions : ${operations}\nTotal errors : 0\nEND\n`,
+    `Running WRITE with 4 threads\nResults:\nOp rate : ${rate} op/s`,
+    `Latency 99th percentile : ${p99Ms.toFixed(1)} ms`,
+    `Total partitions : ${operations}\nTotal errors : 0\nEND\n`,
   ].join("\n");
 }
 
@@ -34,10 +35,16 @@ function dbBench(operations: number, requested: number): string {
   ].join("\n");
 }
 
-async function gate(output: string) {
+function save(output: string): string {
   const file = `${newDir()}.txt`;
   fs.writeFileSync(file, output);
-  const { exit, out, err } = await cli("gate", "compare", file, "--metrics", "p99 < 10 ms");
+  return file;
+}
+
+const gate = (output: string) => compare(save(output), "--metrics", "p99 < 10 ms");
+
+async function compare(...args: string[]) {
+  const { exit, out, err } = await cli("gate", "compare", ...args);
   return [exit, out + err];
 }
 
@@ -52,4 +59,27 @@ test("a p99 of three samples of tinybench meets no limit", async () => {
   const file = new URL("../../../reports/addons/tools/samples/tinybench-6.txt", import.meta.url);
   const [tasks = ""] = fs.readFileSync(file, "utf8").split("\n");
   expect(await gate(tasks)).toEqual([2, expect.stringContaining("but one has 3")]);
+});
+
+const saveRuns = (print: (run: number) => string) =>
+  save(Array.from({ length: 10 }, (_, run) => print(run)).join(""));
+
+test("at a fixed rate, an open p99 fails the gate", async () => {
+  const files = [0, 8000].map((rate) => saveRuns((run) => stress(800, rate, 3 + run / 2)));
+  const exits = await Promise.all(files.map(async (file) => (await compare(file, file))[0]));
+  expect(exits).toEqual([0, 2]);
+});
+
+test("equal latencies do not pass if only head missed its rate", async () => {
+  const files = [8000, 3000].map((rate) => saveRuns(() => stress(800, 8000, 8, rate)));
+  const found = await compare(...files, "--metrics", "p99");
+  expect(found).toEqual([2, expect.stringContaining("missed its rate")]);
+});
+
+test("the median of one process does not hide its other results", async () => {
+  const lines = [1, 1, 1, 9000, 9000].map((ms) => `BenchmarkGet 1 ${1e6 * ms} ns/op\n`);
+  const file = save(`goos: linux\n${lines.join("")}PASS\n`);
+  const [exit, out] = await compare(file, "--metrics", "time < 10 ms", "--json");
+  const metrics = [{ base: null, changePercent: null, limit: "undecided" }];
+  expect([exit, JSON.parse(`${out}`)]).toMatchObject([2, { metrics }]);
 });

@@ -176,7 +176,9 @@ describe("new gate", () => {
       expect(measure).toThrow("does not call your store yet");
       const adapter = read(dir, "perf-gate/gated-engine.js");
       writeFiles(dir, {
-        "perf-gate/gated-engine.js": adapter.replace("notConnected();", "new Map();"),
+        "perf-gate/gated-engine.js": adapter
+          .replace("= notConnected();", "= Map;")
+          .replace("(options.dir)", "()"),
       });
       const out = measure();
       expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });

@@ -258,6 +258,12 @@ test("with its default inputs, refuses to measure only ringbench's own engine", 
   expect(runAction({}, {})).toMatchObject(refusal);
   const outside = path.join(ROOT, "docs/examples/tiny-engine.ts");
   expect(runAction({}, { command: `engines --engines ${outside}` })).toMatchObject(refusal);
+  for (const text of ["a", "b"]) commit(text, { "ours.yaml": "engine: lsm\n", text });
+  expect(runAction({}, { command: "run ours.yaml" })).toMatchObject(refusal);
+  const installed = "node_modules/ringbench/dist/bench";
+  const files = { [`${installed}/cli/main.js`]: "", [`${installed}/system/gate-link.js`]: "" };
+  for (const text of ["c", "d"]) commit(text, { ...files, text });
+  expect(runAction({}, {})).toMatchObject(refusal);
 });
 
 test("rejects the default branch in pull_request_target; a merge group uses its parent", () => {
@@ -294,7 +300,9 @@ test("rejects the default branch in pull_request_target; a merge group uses its 
     SHA: SHA!,
     payload: { merge_group: { base_sha: ahead } },
   };
-  expect(runAction(group, { benchmark: "echo BenchmarkGet 1 5 ns/op" })).toMatchObject({
+  expect(
+    runAction(group, { benchmark: "test -f text && echo BenchmarkGet 1 5 ns/op" }),
+  ).toMatchObject({
     status: 0,
     verdict: "verdict=unchanged",
     log: expect.stringContaining(`base is ${ahead}, the parent of the merge group`),

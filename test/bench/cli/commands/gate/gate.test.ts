@@ -74,7 +74,7 @@ describe("gate compare", () => {
     const within = await cli("gate", "compare", file("base.json"), "--metrics", "p99.9 < 9 s");
     expect(within.exit, within.err).toBe(0);
     const beyond = await cli("gate", "compare", file("base.json"), "--metrics", "p50 < 1 µs");
-    expect([beyond.exit, beyond.out]).toEqual([1, expect.stringContaining("limit 1.00")]);
+    expect([beyond.exit, beyond.out]).toEqual([1, expect.stringContaining("limit < 1.00")]);
     expect(beyond.out, "there is no change without a base").toMatch(
       /^metric +median +runs +verdict\n/,
     );
@@ -101,7 +101,7 @@ describe("gate compare", () => {
     const { exit, out } = await cli("gate", "compare", file("base.json"), ...metrics, ...outputs);
     expect([exit, JSON.parse(out).verdict]).toEqual([1, "regressed"]);
     const written = ["limits.md", "limits.xml"].map((name) => fs.readFileSync(file(name), "utf8"));
-    for (const text of [out, ...written]) expect(text).toMatch(/violates the limit of 1\.00\sµs/);
+    for (const text of [out, ...written]) expect(text).toMatch(/violate the limit \S+ 1\.00\sµs/);
   });
 
   test("`gate calibrate` reports smaller detectable slowdowns for more runs", async () => {

@@ -214,7 +214,7 @@ describe("gate ab --command", () => {
     "lets both versions write to one new file with %s",
     async (rest) => {
       const expand = enterSlowHead();
-      await runGate(expand(`echo >>TOP/runs; cat out.json ${rest}`));
+      await runGate(expand(`test -f out.json || exit; echo >>TOP/runs; cat out.json ${rest}`));
       const countLines = (file: string) => fs.readFileSync(file, "utf8").split("\n").length;
       expect(countLines("log")).toBeGreaterThanOrEqual(countLines("../runs"));
     },

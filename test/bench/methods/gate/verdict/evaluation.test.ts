@@ -383,6 +383,11 @@ test.each([
   );
 });
 
+test("faster runs do not excuse a stall that only head has", () => {
+  const head = makeTimedSet(slowFirst(1, 25, 10).map((factor) => 0.8 * factor));
+  expect(evaluate(makeTimedSet(slowFirst(0, 1, 10)), head).verdict).toBe("insufficient");
+});
+
 test("a few extreme runs are inconclusive if another benchmark of base stalls as much", () => {
   const join = (own: readonly number[], other: readonly number[]): RunSet => {
     const set = makeTimedSet(own);
