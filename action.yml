@@ -159,7 +159,8 @@ runs:
         unset BASE BEFORE GROUP_BASE DEFAULT_BRANCH BUILD COMMAND DEFAULT_COMMAND BENCHMARK FORMAT \
           RESULT_FILE SHARED BENCHER_JSON ACTION_JSON METRICS RUNS TOGETHER EXPLAIN FAIL_ON \
           ALLOW_REMOVED
-        "$RUNNER_TEMP/ringbench-node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" gate ab "$@"
+        # Outside a runner there is no private Node, so this step can be tried by itself.
+        "${RUNNER_TEMP:+$RUNNER_TEMP/ringbench-}node" "$GITHUB_ACTION_PATH/bench/cli/main.ts" gate ab "$@"
     - name: Upload the flame graph
       if: ${{ !cancelled() && steps.gate.outputs.flame-graph != '' }}
       # The verdict must not depend on the upload.
