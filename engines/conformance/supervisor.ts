@@ -128,12 +128,9 @@ function createUnavailableError(
   return new EngineError("ENGINE_UNAVAILABLE", message, details);
 }
 
-/**
- * Recreates an error from the child process. Its source position precedes the message in `stack`,
- * as Node prints it.
- */
+/** Recreates an error from the child process, with its source position as the only frame. */
 function createErrorAtPosition(position: string, message: string): Error {
-  return Object.assign(new Error(message), { stack: `${position}\n${message}` });
+  return Object.assign(new Error(message), { stack: `${message}\n    at ${position}` });
 }
 
 /**
