@@ -245,7 +245,7 @@ describe("there is no node count", () => {
 test("the printed command confirms the answer on processes", async () => {
   const workload = path.join(newDir(), "my $own 'mix'");
   fs.writeFileSync(workload, "recordcount=20\nreadproportion=0.5\nupdateproportion=0.5\n");
-  const asked = "--n 1 --nodes 1,2 --rate 500 --p99 1min --operations 50 --latency lan --seed 7";
+  const asked = "--n 1 --nodes 1,2 --rate 500 --p99 1min --operations 400 --latency lan --seed 7";
   const flags = [...asked.split(" "), "--workload", workload, "--property", "fieldcount=2"];
   const { out } = await cliWith(plant({}), "quorum", ...flags);
   const [, printed] = /^ +ringbench (quorum .*)$/m.exec(out)!;
