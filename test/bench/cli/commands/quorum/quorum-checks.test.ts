@@ -86,7 +86,8 @@ test.each<[string, string, Selector]>([
 
 test("an engine that fails once is out for all workloads and nodes, and others stay", async () => {
   const line = "--engine lsm,hashlog --nodes 2,3 --workload workloadc,workloada --rate 1000";
-  const { exit, out } = await runQuorum(`${line} ${ONE} --p99 50 --json`, (run) => {
+  const limit = `${ONE} --p99 50 --operations 300`;
+  const { exit, out } = await runQuorum(`${line} ${limit} --json`, (run) => {
     return (
       run.engine === "lsm" && run.workload.name === "workloada" && run.cluster!.nodes.dc1 === 3
     );

@@ -62,7 +62,8 @@ test("with scans, only what does not depend on speed is decided", async () => {
   expect((await runQuorum(`${SIZED} ${scans} --survive nodes=2`)).exit).toBe(1);
   const { sizing } = await runQuorum(`${SMALL} ${scans} --engine lsm,hashlog`);
   expect(sizing[0].text).toMatch(/^Undecided: the engines cannot be compared/);
-  const { answer } = await runQuorum(`${SMALL} ${scans}`);
+  // One operation in twenty is a write, and a limit on p99 needs a hundred.
+  const { answer } = await runQuorum(`${SMALL} ${scans} --operations 3000`);
   expect(answer.text).toMatch(/^Recommended: .* needs confirming .* does not cover scans/);
 });
 

@@ -221,7 +221,7 @@ describe("a sweep over quorums", () => {
 
   test("answers once for each combination of the listed values", async () => {
     const out = path.join(dir, "lists");
-    const sizes = ["--records", "100", "--operations", "100", "--latency", "lnkd-disk"];
+    const sizes = ["--records", "100", "--operations", "300", "--latency", "lnkd-disk"];
     const lists = ["--n", "1,2", "--clients", "2", "--value", "100,1KiB"];
     const runQuorum = (...extraArgs: string[]) =>
       cli("quorum", ...sizes, ...lists, "--p99", "1min", ...extraArgs);
