@@ -154,6 +154,7 @@ describe.skipIf(!isInstallEnabled)(
         path.join(gateDir, "gated-engine.js"),
         ["// const { Store }", "const { Store }"],
         ["const Store = notConnected();", ""],
+        ["new Store(options.dir)", "new Store()"],
       );
       const short = "readrandom --operations 100000000 --warmup 10 --time 0.2s";
       edit(
