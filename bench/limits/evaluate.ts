@@ -86,22 +86,20 @@ export function evaluateLimit(
   options: LimitOptions = {},
 ): EvaluatedLimit {
   const { samples, worstRun, obstacle, alsoWithin = [] } = evidence;
-  const centres = [
-    computeCautiousMean(samples, limit.side),
-    computeSpread([...samples.values()])!.median,
-  ];
-  const highest = worstRun?.[1] ?? Math.max(...samples.values());
+  const values = [...samples.values()];
+  const { median } = computeSpread(values)!;
+  const required = [...alsoWithin, median, computeCautiousMean(samples, limit.side)];
+  const highest = worstRun?.[1] ?? Math.max(...values);
   const isZero = limit.side === "below" && limit.value === 0;
   const estimate: LimitEstimate = isZero
     ? { measured: highest, interval: [highest, highest] }
-    : estimateForLimit({ ...evidence, alsoWithin: [...alsoWithin, ...centres] }, options);
+    : estimateForLimit({ ...evidence, alsoWithin: required }, options);
   const doubt = samples.isLowerBound ? HELD_UP : obstacle;
   const outcome = decideLimit(limit, allowForObstacle(estimate.interval, doubt));
   if (outcome !== "undecided") return { ...estimate, outcome };
   if (doubt !== undefined) return { ...estimate, outcome, obstacle: doubt };
-  const values = [...samples.values()];
-  // If the centres lie on both sides of the limit, more runs of the same kind never decide it.
-  const isSplit = new Set(centres.map((centre) => isWithin(limit, centre))).size > 1;
+  // If these values lie on both sides of the limit, more runs of the same kind never decide it.
+  const isSplit = new Set(required.map((value) => isWithin(limit, value))).size > 1;
   return {
     ...estimate,
     outcome,

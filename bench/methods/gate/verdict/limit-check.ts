@@ -1,9 +1,10 @@
 // Checks the runs of head against the absolute limits of a metric.
 
+import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import { RUNS_NEEDED_MAX } from "../../../../reports/analysis/statistics/compare.ts";
 import { restoreSamples } from "../../../../reports/analysis/statistics/noise.ts";
 import { evaluateLimit, INTERVAL_RUNS_MIN, listShareBounds } from "../../../limits/evaluate.ts";
-import { findWorst, formatGateValue, getMetric } from "../run-set.ts";
+import { findWorst, formatGateValue, getMetric, type MetricRuns } from "../run-set.ts";
 import type { MetricPair } from "./selection.ts";
 
 /** The fields that a limit contributes to the verdict on its metric. */
@@ -24,13 +25,11 @@ export function checkLimits(pair: MetricPair, errorRate: number): LimitVerdict |
   if (limits.length === 0 || head.values.length === 0) return undefined;
   const { count, limitsEachRun } = getMetric(head);
   const worst = limitsEachRun || count !== undefined ? findWorst(head) : undefined;
-  // One process may have printed many results, which its median would hide.
-  const hasFewRuns = head.values.length < INTERVAL_RUNS_MIN;
   const evidence = {
     samples: restoreSamples(head.values.entries()),
     worstRun: worst === undefined ? undefined : ([worst, worst] as const),
     obstacle: head.limitObstacle,
-    alsoWithin: [...listShareBounds(head.events), ...(hasFewRuns ? (head.worstRepeats ?? []) : [])],
+    alsoWithin: [...listShareBounds(head.events), ...listBadRepeats(head)],
   };
   const options = { errorRate, acceptsFewRuns: true };
   const all = limits.map((given) => ({ given, ...evaluateLimit(given, evidence, options) }));
@@ -55,4 +54,13 @@ export function checkLimits(pair: MetricPair, errorRate: number): LimitVerdict |
   const reason = `the limit ${limit} lies within the uncertainty of the runs (${range})`;
   const isPractical = runsNeeded !== undefined && runsNeeded < RUNS_NEEDED_MAX;
   return { verdict: "insufficient", reason, isTooNoisy: true, ...(isPractical && { runsNeeded }) };
+}
+
+/**
+ * A process may print many results, which its median hides. With few runs all results count, and
+ * otherwise the worst result of a typical run.
+ */
+function listBadRepeats({ values, worstRepeats = [] }: MetricRuns): readonly number[] {
+  if (values.length < INTERVAL_RUNS_MIN || worstRepeats.length === 0) return worstRepeats;
+  return [computeSpread(worstRepeats)!.median];
 }

@@ -83,3 +83,12 @@ test("the median of one process does not hide its other results", async () => {
   const metrics = [{ base: null, changePercent: null, limit: "undecided" }];
   expect([exit, JSON.parse(`${out}`)]).toMatchObject([2, { metrics }]);
 });
+
+test("many processes that each have bad results meet no limit, and more would not help", async () => {
+  const file = saveRuns((run) => {
+    const lines = [1, 1, 1, 90, 90].map((ms) => `BenchmarkGet 1 ${1e6 * ms + run} ns/op\n`);
+    return `goos: linux\n${lines.join("")}PASS\n`;
+  });
+  const [exit, out] = await compare(file, "--metrics", "time < 10 ms");
+  expect([exit, out]).toEqual([2, expect.not.stringContaining("would decide")]);
+});
