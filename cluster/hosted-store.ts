@@ -40,7 +40,7 @@ const FOUNDING_WAIT_MS = 5000;
 /** Once another founder has responded, only a busy machine or a slow network delays the end. */
 const FOUNDING_BEGUN_WAIT_MS = 30_000;
 
-/** What a node provides to all of its stores. */
+/** The services that a node provides to all of its stores. */
 export interface StoreServices {
   readonly runtime: Runtime;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;

@@ -46,7 +46,7 @@ export interface Limit {
 
 export type LimitOutcome = "met" | "violated" | "undecided";
 
-/** What the runs of one configuration show about a metric. */
+/** The values of one metric in the runs of one configuration, and the doubts about them. */
 export interface LimitEvidence {
   /** At least one. */
   readonly samples: Samples;

@@ -41,7 +41,7 @@ export class RangeReader {
   readonly #upper: Bound = {};
   readonly #snapshot: Snapshot | undefined;
   readonly #ownsSnapshot: boolean;
-  /** Where the next cursor starts. At first, this is one of the range's bounds. */
+  /** The next cursor starts here. At first, this is one of the range's bounds. */
   #from: Bound;
   #cursor: Cursor | undefined;
   /** The number of records that the open cursor may still return. */

@@ -7,9 +7,9 @@ import type { LogWriter } from "./log/log-writer.ts";
 interface Traffic {
   readonly userBytesWritten: number;
   readonly userBytesRead: number;
-  /** By purpose, without the log. */
+  /** The keys are the purposes of the writes. The log is counted separately. */
   readonly bytesWritten: Readonly<Record<string, number>>;
-  /** By purpose. Only gets and scans count for the read amplification. */
+  /** The keys are the purposes of the reads. Only gets and scans count for the amplification. */
   readonly bytesRead: Readonly<Record<string, number> & { get: number; scan: number }>;
 }
 

@@ -87,7 +87,10 @@ export function filterCommand(
   return fits ? result : undefined;
 }
 
-/** By default JMH succeeds if a benchmark throws, and only omits it. It refuses a flag twice. */
+/**
+ * Adds `-foe true`, because JMH otherwise omits a benchmark that throws, and succeeds. A command
+ * that has the flag stays as it is, because the user has decided.
+ */
 export function addFailOnError(command: string): string {
   const parts = splitCommand(command).map(({ text, unquoted }) => {
     const lacksFlag = JMH_INVOCATION.test(unquoted) && !/\s--?foe\b/.test(unquoted);

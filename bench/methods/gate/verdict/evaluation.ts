@@ -59,7 +59,7 @@ export interface GateEvaluation {
   /** The benchmarks and metrics without a verdict, for outputs that do not show the notes. */
   readonly unchecked: readonly UncheckedItem[];
   readonly rules: GateRules;
-  /** What keeps the gate from passing, whatever its metrics show. */
+  /** The omissions that keep the gate from passing, whatever its metrics show. */
   readonly gaps: readonly UncheckedItem[];
   /** Present if the sets are the output of another tool. */
   readonly unpaired?: UnpairedBenchmarks;
