@@ -84,7 +84,7 @@ test("the median of one process does not hide its other results", async () => {
   expect([exit, JSON.parse(`${out}`)]).toMatchObject([2, { metrics }]);
 });
 
-test("many processes that each have bad results meet no limit, and more would not help", async () => {
+test("processes that each have bad results meet no limit, however many there are", async () => {
   const file = saveRuns((run) => {
     const lines = [1, 1, 1, 90, 90].map((ms) => `BenchmarkGet 1 ${1e6 * ms + run} ns/op\n`);
     return `goos: linux\n${lines.join("")}PASS\n`;
