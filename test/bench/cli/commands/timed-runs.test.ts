@@ -18,15 +18,13 @@ async function measure(...args: string[]): Promise<Result["rows"]> {
 const ENGINES = ["engines", "--engines", "memory", "--records", "500", "--repeat", "1"];
 
 test("a timed warm-up replaces the counted one, and a fill still has none", async () => {
-  const times = ["--time", "200ms", "--warmup-time", "300ms"];
-  const [fill, reads] = await measure(
-    ...ENGINES,
-    "--dir",
-    newDir(),
-    "--benchmarks",
-    "fillseq,readrandom",
-    ...times,
-  );
+  const runFor = (time: string, benchmarks: string) => {
+    const times = ["--time", time, "--warmup-time", "300ms"];
+    return measure(...ENGINES, "--dir", newDir(), "--benchmarks", benchmarks, ...times);
+  };
+  // A fill ends with its last record, so it gets more time than the slowest machine needs.
+  const [fill] = await runFor("10m", "fillseq");
+  const [, reads] = await runFor("200ms", "fillseq,readrandom");
   expect(fill).toMatchObject({ operations: 500 });
   expect(fill!.timedWarmup).toBeUndefined();
   expect(reads!.timedWarmup!.ms).toBeGreaterThanOrEqual(300);
