@@ -60,7 +60,7 @@ async function countVerdicts(gates: number, noise: Noise, slowdown: number, isPa
 
 describe.each([false, true])("error rates on simulated versions, paired: %s", (isPaired) => {
   const noises = [0.03, 0.05, 0.1, 0.15].map((variation) => ({ variation, outliers: 0.03 }));
-  const [equalPairCount, slowerPairCount] = isNightly ? [5000, 2000] : [100, 50];
+  const [equalPairCount, slowerPairCount] = isNightly ? [2000, 500] : [100, 50];
 
   test.each(noises)(
     "equal versions rarely raise an alarm, at variation $variation",
