@@ -4,6 +4,7 @@
 import { DURABILITIES, type Durability, KEY_BYTES_MAX } from "../engines/engine.ts";
 import { sum } from "../engines/sum.ts";
 import { createSettingsError } from "./errors.ts";
+import { CLUSTER_DEFAULTS } from "./node-defaults.ts";
 import type { ReplicationRule } from "./ring/nodes.ts";
 import type { PolicyName } from "./versioning/policy.ts";
 import { NODE_BYTES_MAX, NODE_NAME } from "./wire/bytes.ts";
@@ -11,7 +12,7 @@ import { NODE_BYTES_MAX, NODE_NAME } from "./wire/bytes.ts";
 /** How concurrent writes are resolved. `linearizable` orders all writes, so none conflict. */
 export type ConflictMode = PolicyName | "linearizable";
 
-const CONFLICT_MODES: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
+export const CONFLICT_MODES = ["dvv", "vector-clock", "lww", "linearizable"] as const;
 
 export interface KeyspaceSettings {
   /** 1 to 64 letters, digits and "._-". */
@@ -54,9 +55,9 @@ export const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 
 const DEFAULTS = {
-  conflicts: "dvv",
+  conflicts: CLUSTER_DEFAULTS.conflicts,
   quorum: "strict",
-  durability: "group",
+  durability: CLUSTER_DEFAULTS.durability,
   siblingsMax: 100,
   requestMemory: 3,
   keyBytesMax: KEY_LENGTH_MAX,

@@ -1,8 +1,18 @@
 // The defaults that a node in a program shares with a node process. The node applies them, and the
 // schema of a settings file (server/node-config.ts) only shows them, so the two cannot drift apart.
 
-export const NODE_DEFAULTS = {
+/** Benchmarks take these from here too, so that they measure the cluster that a user would run. */
+export const CLUSTER_DEFAULTS = {
   engine: "lsm",
+  /** The replicas of a key in each data centre, if it has that many nodes. */
+  replicas: 3,
+  conflicts: "dvv",
+  durability: "group",
+  repair: "background",
+} as const;
+
+export const NODE_DEFAULTS = {
+  engine: CLUSTER_DEFAULTS.engine,
   /** The memory of each store. */
   cacheBytes: 64 * 1024 * 1024,
   upkeepBytesPerSecond: 8 * 1024 * 1024,

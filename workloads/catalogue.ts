@@ -65,6 +65,11 @@ export const WORKLOAD_NAMES: readonly string[] = [...PRESETS, ...PATTERNS].map((
 /** A name such as `ycsb:orders` is YCSB's core workload with only the given properties. */
 export const CORE_NAME_PREFIX = "ycsb:";
 
+/** Whether the values of the workload can follow a distribution of sizes. */
+export function hasValueSizes(name: string): boolean {
+  return KINDS.some((kind) => kind.name === name);
+}
+
 /** Whether `createWorkloadByName` knows the name. */
 export function isCatalogueName(name: string): boolean {
   return WORKLOAD_NAMES.includes(name) || name.startsWith(CORE_NAME_PREFIX);

@@ -42,7 +42,7 @@ export const OPERATION_NAMES = [
 ] as const;
 
 /** The kind of a workload file's first step. The kinds below it include the recorder's extras. */
-export const FIRST_STEP_KIND = 9;
+export const FIRST_STEP_KIND = 10;
 
 /**
  * One operation, filled in by `WorkloadClient.next` and reused. `key` and `value` are views of

@@ -209,7 +209,8 @@ class RunnerSession {
     space: name,
   }: ClusterDestination): Promise<StoreModule> {
     const real = { clock: systemClock, timer: systemTimer };
-    const connected = await connectClients(real, addresses, this.#selectCredentials(addresses));
+    const credentials = this.#selectCredentials(addresses);
+    const connected = await connectClients(real, addresses, credentials, cluster.clientCentres);
     const { connections, keyspace, peers } = connected;
     const onNewKey = (key: string) => {
       this.#unreportedKeys.push(key);

@@ -2,7 +2,7 @@
 // clients.
 
 import { sum } from "../../engines/sum.ts";
-import { countSucceeded } from "../../reports/analysis/metrics/latencies.ts";
+import { countSucceeded, isRequestName } from "../../reports/analysis/metrics/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
@@ -72,7 +72,7 @@ export function mergeGenerators(
     errorSamples: [...new Set(outcomes.flatMap(({ errorSamples }) => errorSamples))],
     latencies: all,
     latencyNs: all.totalCount === 0 ? undefined : all.summary(),
-    perOperation: mergePerOperation(outcomes),
+    ...mergeOperationFields(outcomes),
     intervals: mergeIntervals(outcomes.map(({ intervals }) => intervals)),
     warmup: {
       operations: sum(warmups.map(({ operations }) => operations)),
@@ -147,9 +147,10 @@ function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
  */
 function estimateStoreNs(outcome: GeneratorPart["outcome"]): number {
   const { perOperation, loop, operations, calls, latencyNs } = outcome;
+  const requests = perOperation.filter(({ operation }) => isRequestName(operation));
   const latenciesNs =
     calls === undefined
-      ? sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)))
+      ? sum(requests.map(({ count, service }) => count * (service?.mean ?? 0)))
       : calls * (latencyNs?.mean ?? 0);
   if (loop.kind === "open") return latenciesNs;
   return (latenciesNs + (calls ?? operations) * 1e6 * (loop.thinkMs ?? 0)) / loop.clients;
@@ -198,11 +199,19 @@ function mergeByName(parts: readonly Interval["serviceHistograms"][]) {
   return sumByName(encoded, ({ text }) => decodeBase64(text));
 }
 
-export function mergePerOperation(
-  outcomes: readonly Pick<RunOutcome, "perOperation">[],
-): OperationResult[] {
-  const all = outcomes.flatMap(({ perOperation }) => perOperation);
-  return [...Map.groupBy(all, ({ operation }) => operation).values()].map(mergeOperation);
+export function mergeOperationFields(
+  outcomes: readonly Pick<RunOutcome, "perOperation" | "perCentre">[],
+) {
+  const merge = (all: readonly OperationResult[]) => {
+    return [...Map.groupBy(all, ({ operation }) => operation).values()].map(mergeOperation);
+  };
+  const centres = Object.keys(outcomes[0]!.perCentre ?? {}).map((dc) => {
+    return [dc, merge(outcomes.flatMap(({ perCentre }) => perCentre?.[dc] ?? []))] as const;
+  });
+  return {
+    perOperation: merge(outcomes.flatMap(({ perOperation }) => perOperation)),
+    ...(centres.length > 0 && { perCentre: Object.fromEntries(centres) }),
+  };
 }
 
 function mergeOperation(results: readonly OperationResult[]): OperationResult {

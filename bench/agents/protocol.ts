@@ -164,6 +164,8 @@ const clusterLoad = z.strictObject({
     fanOut: z.string(),
     repair: z.string(),
     wanMs: z.number(),
+    wanPairsMs: z.record(z.string(), z.number()).optional(),
+    clientCentres: z.array(z.string()).optional(),
     latency: z.string().optional(),
     slow: z.number().optional(),
     hedge: z.literal(true).optional(),

@@ -285,6 +285,8 @@ function explainUnknownCommand(command: Command, given: string): string {
 function explainUnknownFlag(command: Command, flag: string, argv: readonly string[]): string {
   const known = listVisibleFlags(command);
   const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
+  if (flag === "--writes" && known.includes("--updates") && argv.some((arg) => arg.endsWith("%")))
+    return 'unknown flag "--writes"; give their share with --updates, --rewrites or --inserts';
   const advice = isDbBench
     ? DB_BENCH_ADVICE
     : (explainFlagOfOtherCommand(getFullCommandName(command), flag) ??

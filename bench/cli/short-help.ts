@@ -43,9 +43,9 @@ const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
     ...["--min-magnitude", "--json"],
   ],
   quorum: [
-    ...["--n", "--dc", "--wan", "--target", "--latency", "--workload", "--p99", "--staleness"],
-    ...["--level", "--survive", "--durable", "--engine", "--nodes", "--rate", "--predict"],
-    ...["--dry-run", "--save", "--out", "--json", "--verbose"],
+    ...["--n", "--dc", "--wan", "--target", "--workload", "--reads", "--p99", "--staleness"],
+    ...["--level", "--survive", "--conflicts", "--engine", "--nodes", "--rate", "--predict"],
+    ...["--dry-run", "--out", "--json", "--verbose"],
   ],
   run: [
     ...["--out", "--repeat", "--store", "--dry-run", "--keep", "--live", "--explain"],

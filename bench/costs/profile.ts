@@ -21,7 +21,7 @@ import { UsageError } from "../system/usage.ts";
 const BUILT_IN_FILE = fileURLToPath(new URL("./built-in-profiles.jsonl", import.meta.url));
 
 /** The median errors of the held-out cases of `costs:validate`, as in docs/results/quorums.md. */
-const INDEPENDENT_ERROR: ModelError = { throughput: 0.15, p50: 0.12, p99: 0.22 };
+const INDEPENDENT_ERROR: ModelError = { throughput: 0.22, p50: 0.14, p99: 0.37 };
 /** The same errors for the four costs of earlier releases. */
 const FORMER_ERROR: ModelError = { throughput: 0.25, p50: 0.38, p99: 0.26 };
 

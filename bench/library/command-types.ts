@@ -4,13 +4,28 @@
 import type { OneOrMore } from "./spec-types.ts";
 
 interface CommonSpec {
+  /** --reads <share>: single-record reads, such as 80% */
+  readonly reads?: OneOrMore<string | number> | undefined;
+  /** --updates <share>: writes to existing records */
+  readonly updates?: OneOrMore<string | number> | undefined;
+  /** --rewrites <share>: read-modify-writes of existing records */
+  readonly rewrites?: OneOrMore<string | number> | undefined;
+  /** --inserts <share>: writes of new records */
+  readonly inserts?: OneOrMore<string | number> | undefined;
+  /** --scans <share>: reads of several records in key order */
+  readonly scans?: OneOrMore<string | number> | undefined;
+  /** --deletes <share>: deletes of the oldest records */
+  readonly deletes?: OneOrMore<string | number> | undefined;
+  /** --scan-length <n>: records per scan (default: 50) */
+  readonly scanLength?: OneOrMore<string | number> | undefined;
+  /** --key <bytes>: size of a key (default: 16) */
+  readonly key?: OneOrMore<string | number> | undefined;
+  /** --skew <n>: uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99) */
+  readonly skew?: OneOrMore<string | number> | undefined;
+  /** --like <workload>: start from a YCSB mix: workloada to workloadf */
+  readonly like?: OneOrMore<string | number> | undefined;
   /** --with-code: embed your engines, policies and workloads in the result; publish shows them */
   readonly withCode?: boolean | undefined;
-  /**
-   * --durability <level>: durability of an acknowledged write on each replica: memory, os, group,
-   * sync (default: os)
-   */
-  readonly durability?: OneOrMore<string | number> | undefined;
   /**
    * --memory <bytes>: memory limit for an engine, including the page cache of its files (default:
    * none)
@@ -65,26 +80,8 @@ interface CommonSpec {
 export interface ChooseSpec extends CommonSpec {
   /** --workload <name,...>: a name, YCSB file, workload file, trace or model */
   readonly workload?: OneOrMore<string | number> | undefined;
-  /** --reads <share>: single-record reads, such as 80% */
-  readonly reads?: OneOrMore<string | number> | undefined;
-  /** --updates <share>: writes to existing records */
-  readonly updates?: OneOrMore<string | number> | undefined;
-  /** --inserts <share>: writes of new records */
-  readonly inserts?: OneOrMore<string | number> | undefined;
-  /** --scans <share>: reads of several records in key order */
-  readonly scans?: OneOrMore<string | number> | undefined;
-  /** --deletes <share>: deletes of the oldest records */
-  readonly deletes?: OneOrMore<string | number> | undefined;
-  /** --scan-length <n>: records per scan (default: 50) */
-  readonly scanLength?: OneOrMore<string | number> | undefined;
-  /** --key <bytes>: size of a key (default: 16) */
-  readonly key?: OneOrMore<string | number> | undefined;
-  /** --value <bytes>: size of a value (default: 400) */
+  /** --value <bytes>: size of a value, or 200..10kB (default: 400) */
   readonly value?: OneOrMore<string | number> | undefined;
-  /** --skew <n>: uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99) */
-  readonly skew?: OneOrMore<string | number> | undefined;
-  /** --like <workload>: start from a YCSB mix: workloada to workloadf */
-  readonly like?: OneOrMore<string | number> | undefined;
   /** --trace <file>: replay your own traffic: CSV, Redis MONITOR or a model */
   readonly trace?: OneOrMore<string | number> | undefined;
   /** --data <bytes>: total size of keys and values (default: 256MB) */
@@ -126,6 +123,10 @@ export interface ChooseSpec extends CommonSpec {
    */
   readonly writeLevel?: OneOrMore<string | number> | undefined;
   /**
+   * --durability <level>: durability of acknowledged writes: memory, os, group, sync (default: os)
+   */
+  readonly durability?: OneOrMore<string | number> | undefined;
+  /**
    * --cache <bytes>: memory for caches and write buffers, shared by all nodes (default: a quarter
    * of --memory, or 32MiB)
    */
@@ -153,8 +154,12 @@ export interface QuorumSpec extends CommonSpec {
   readonly readLevel?: OneOrMore<string | number> | undefined;
   /** --write-level <level,...>: measure only these write levels */
   readonly writeLevel?: OneOrMore<string | number> | undefined;
-  /** --wan <time>: one-way latency between data centres (default: 0) */
+  /**
+   * --wan <time>: one-way latency between data centres, or of each pair: a-b:2ms,a-c:70ms,b-c:70ms
+   */
   readonly wan?: OneOrMore<string | number> | undefined;
+  /** --client-dc <name,...>: where the application runs (default: in all) */
+  readonly clientDc?: OneOrMore<string | number> | undefined;
   /**
    * --target <target>: sim (virtual time), process, processes, HOST:PORT,..., or
    * cassandra://HOST:PORT (default: sim)
@@ -166,9 +171,13 @@ export interface QuorumSpec extends CommonSpec {
    * --workload <name,...>: a name, YCSB file, workload file, trace or model (default: write-read)
    */
   readonly workload?: OneOrMore<string | number> | undefined;
-  /** --engine <name>: engines of the nodes, or a group (default: memory) */
+  /** --data <bytes>: total size of keys and values, instead of --records */
+  readonly data?: OneOrMore<string | number> | undefined;
+  /** --engine <name>: engines of the nodes, or a group (default: lsm) */
   readonly engine?: OneOrMore<string | number> | undefined;
-  /** --conflicts <mode>: lww, dvv or vector-clock (default: lww) */
+  /**
+   * --conflicts <mode>: dvv, vector-clock, lww, linearizable, or a list to compare (default: dvv)
+   */
   readonly conflicts?: OneOrMore<string | number> | undefined;
   /** --p99 <ms>: limit for the 99th percentile of reads and writes */
   readonly p99?: OneOrMore<string | number> | undefined;
@@ -176,17 +185,26 @@ export interface QuorumSpec extends CommonSpec {
   readonly readP99?: OneOrMore<string | number> | undefined;
   /** --write-p99 <ms>: the same limit, for writes only */
   readonly writeP99?: OneOrMore<string | number> | undefined;
-  /** --staleness <fraction>: maximum fraction of stale reads, 0 to 1 */
+  /** --staleness <fraction>: maximum fraction of stale reads, 0 to 1 (default: 0) */
   readonly staleness?: OneOrMore<string | number> | undefined;
+  /** --lost-updates <fraction>: maximum fraction of lost updates, 0 to 1 */
+  readonly lostUpdates?: OneOrMore<string | number> | undefined;
   /**
-   * --survive <nodes=n|dc=n>: failed replicas, or data centres, that requests must tolerate;
-   * repeatable
+   * --survive <nodes=n|dc=n>: failed replicas, or data centres, that requests and writes must
+   * survive; repeatable
    */
   readonly survive?: OneOrMore<string | number> | undefined;
-  /** --durable: acknowledged writes must survive those failures too */
+  /** --durable: acknowledged writes must survive those failures (the default) */
   readonly durable?: boolean | undefined;
+  /** --allow-lost-writes: only requests must survive those failures */
+  readonly allowLostWrites?: boolean | undefined;
   /** --repeat <n>: fresh clusters on which each setting is measured (default: 1) */
   readonly repeat?: OneOrMore<string | number> | undefined;
+  /**
+   * --durability <level>: durability of acknowledged writes: memory, os, group, sync (default: os;
+   * group on a cluster)
+   */
+  readonly durability?: OneOrMore<string | number> | undefined;
   /** --nodes <n>: number of nodes in the cluster (default: --n) */
   readonly nodes?: OneOrMore<string | number> | undefined;
   /**
@@ -202,20 +220,23 @@ export interface QuorumSpec extends CommonSpec {
    */
   readonly hedge?: OneOrMore<string | number> | undefined;
   /**
-   * --repair <when>: read repair of stale replicas: background, blocking, off (default: off, which
-   * the prediction assumes)
+   * --repair <when>: read repair of stale replicas: background, blocking, off (default:
+   * background)
    */
   readonly repair?: OneOrMore<string | number> | undefined;
   /** --records <n>: records to load before measuring (not timed) (default: 1000) */
   readonly records?: OneOrMore<string | number> | undefined;
-  /** --operations <n>: operations to measure (default: 20000, or more if --rate needs it) */
+  /**
+   * --operations <n>: operations to measure (default: 20000, fewer in a simulation of large
+   * values, or more if --rate needs it)
+   */
   readonly operations?: OneOrMore<string | number> | undefined;
   /**
    * --time <time>: duration of the measured phase, such as 30s (default: none; --operations ends a
    * run)
    */
   readonly time?: OneOrMore<string | number> | undefined;
-  /** --value <bytes>: size of a value, such as 1KiB (default: 100) */
+  /** --value <bytes>: size of a value, or a range: 200..10kB (default: 100) */
   readonly value?: OneOrMore<string | number> | undefined;
   /**
    * --compression-ratio <ratio>: compressed size / original size of values, from 0 to 1

@@ -84,14 +84,21 @@ interface RivalSettings extends Named {
 interface ClusterSettings extends Named {
   /**
    * Number of nodes in the cluster. A single number, or one per data centre: {eu: 3, us: 3}. Nodes
-   * are named n1, n2, ... in this order. Clients run in every data centre that has replicas.
-   * Default: 3.
+   * are named n1, n2, ... in this order. Default: 3.
    */
   readonly nodes?:
     | OneOrMore<number | string | Readonly<Record<string, number | string>>>
     | undefined;
-  /** One-way latency between data centres, on targets sim and processes: 40ms. Default: 0ms. */
-  readonly wan?: OneOrMore<string> | undefined;
+  /**
+   * One-way latency between data centres, on targets sim and processes: 40ms, or one for each
+   * pair: {a-b: 2ms, a-c: 70ms, b-c: 70ms}. Default: 0ms.
+   */
+  readonly wan?: OneOrMore<string | Readonly<Record<string, string>>> | undefined;
+  /**
+   * The data centre in which the clients run, or a list of several. Default: all that have
+   * replicas.
+   */
+  readonly clientDc?: OneOrMore<string> | undefined;
   /**
    * Message latency model: lan, lnkd-ssd, lnkd-disk, ymmr, wan (docs/concepts/pbs.md), or a file.
    * Default: lan.
@@ -210,7 +217,7 @@ interface WorkloadSettings extends Named {
    * not ranked if it cuts their operations short.
    */
   readonly time?: OneOrMore<string> | undefined;
-  /** Size of a value, such as 1KiB. Default: 1,000. */
+  /** Size of a value, or a range: 200..10kB. Default: 1,000. */
   readonly value?: OneOrMore<number | string> | undefined;
   /**
    * Compressed size / original size of values, from 0 to 1 (incompressible). Default: 0.5; YCSB
@@ -418,7 +425,9 @@ interface PartsSettings {
   readonly engine?: OneOrMore<string | EngineSettings> | undefined;
   /** External programs that run the benchmarks of db_bench. */
   readonly rival?: OneOrMore<string | RivalSettings> | undefined;
-  /** Durability of an acknowledged write on each replica: memory, os, group, sync. Default: os. */
+  /**
+   * Durability of acknowledged writes: memory, os, group, sync. Default: os; group on a cluster.
+   */
   readonly durability?: OneOrMore<"memory" | "os" | "group" | "sync"> | undefined;
   /** Memory for caches and write buffers, shared by all nodes. Default: 32MiB. */
   readonly cache?: OneOrMore<number | string> | undefined;

@@ -7,9 +7,11 @@
 //  3. A limit of zero is decided by what was observed, because no interval can prove a zero.
 //  4. A latency may be far too low if a run had too few operations for its percentile, or missed
 //     its rate. Such runs can violate an upper limit, but cannot meet it.
+//  5. A limit on a latency applies to the clients of each data centre.
 
 import { sum } from "../../engines/sum.ts";
 import { computeSpread } from "../../reports/analysis/groups.ts";
+import { readInSlowestCentre } from "../../reports/analysis/metrics/centres.ts";
 import { HELD_UP } from "../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../reports/analysis/metrics/late-generator.ts";
 import {
@@ -166,7 +168,7 @@ export function readEvidence(
   metric: Metric,
   isUpper: boolean,
 ): LimitEvidence {
-  const samples = readSamples(rows, metric);
+  const samples = readSamples(rows, { ...metric, read: (row) => readInSlowestCentre(row, metric) });
   const obstacle = findRowObstacle(rows, metric);
   const alsoWithin = listShareBounds(countEvents(rows, metric));
   if (!metric.limitsEachRun || !isUpper) return { samples, obstacle, alsoWithin };

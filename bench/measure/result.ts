@@ -237,6 +237,7 @@ export function makeRow(
     ...(outcome.cutShortOf === undefined ? {} : { cutShortOf: outcome.cutShortOf }),
     notes: [],
     perOperation: outcome.perOperation,
+    ...(outcome.perCentre && { perCentre: outcome.perCentre }),
     ...(outcome.storeCalls && { storeCalls: outcome.storeCalls }),
     intervals: outcome.intervals,
     ...outcome.watched,

@@ -30,6 +30,8 @@ export interface FoundRange {
 export interface StoreClient {
   /** Whether a write must carry the context of an earlier read to avoid creating a sibling. */
   readonly wantsContext: boolean;
+  /** Whether every read-modify-write is to use `compareAndSet`. Default: false. */
+  readonly isLinearizable?: boolean;
   /** Whether records can have a time to live. Default: false. */
   readonly expires?: boolean;
   get(key: Uint8Array): Promise<Found>;

@@ -40,7 +40,7 @@ export type TargetResult = Outcome | typeof PENDING;
  *
  * Operations that complete synchronously do not allocate.
  *
- * All times are in nanoseconds. In closed loop `intendedNs` equals `sentNs`.
+ * All times are in nanoseconds. In closed loop, `intendedNs` is when the client was ready.
  */
 export interface Target {
   /**

@@ -5,7 +5,9 @@
 //     running cluster has fixed settings.
 //  2. Convert each combination to a run, filling in all derived settings.
 
+import { CLUSTER_DEFAULTS } from "../../cluster/node-defaults.ts";
 import type { Consistency } from "../../cluster/replication/consistency.ts";
+import type { Durability } from "../../engines/engine.ts";
 import { parseEngineSetting } from "../../engines/quantity.ts";
 import { COMPUTATIONS } from "../../reports/analysis/metrics/computed.ts";
 import { findAgeingPhase } from "../../workloads/ageing/phases.ts";
@@ -18,12 +20,19 @@ import {
   type LoadModel,
 } from "../measure/loops/load-model.ts";
 import type { Computation } from "../spec/computed.ts";
+import { listDurabilities } from "../spec/default-durability.ts";
 import type { Path } from "../spec/experiment-error.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
 import { parseScheme } from "../spec/store-addresses.ts";
 import type { PartSettings } from "../spec/table.ts";
+import { toWan } from "../spec/topology.ts";
 import { hasEffect } from "../spec/unused-settings.ts";
-import type { ByCentre, MeasuredCluster } from "../stores/cluster/measured-cluster.ts";
+import { applyValueSize } from "../spec/value-size.ts";
+import {
+  type ByCentre,
+  type MeasuredCluster,
+  toClientCentres,
+} from "../stores/cluster/measured-cluster.ts";
 import type { TargetKind } from "../targets.ts";
 import {
   isAttached,
@@ -66,7 +75,7 @@ export interface Combination extends EntryNames {
   /** The alias of the engine's entry in the file. */
   readonly as?: string;
   readonly engineSettings: Readonly<Record<string, string | number | boolean>>;
-  readonly durability: Groups["durability"][number];
+  readonly durability: Durability;
   readonly cache: number;
   readonly memory?: number;
   readonly workload: OneOfEach<Omit<WorkloadLists, "properties" | "sequence">>;
@@ -106,7 +115,8 @@ export function listCombinations(
 }
 
 function listDimensions(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
-  const { engine, durability, cache, cluster, keyspace, consistency, workload, load } = settings;
+  const { engine, cache, cluster, keyspace, consistency, workload, load } = settings;
+  const durability = listDurabilities(settings, target);
   const memory = hasEffect("memory", target) ? settings.memory : undefined;
   const accepts = (group: string) => hasEffect(group, target);
   // Of a list that cannot change the store, only the first value is used.
@@ -219,7 +229,6 @@ function expandFaultTimelines(faults: PartSettings["faults"]): SettingChoice<obj
 /** A run without the fields in which its repeats differ. */
 export type RunSettings = Omit<PlannedRun, "index" | "repeat" | "seed">;
 
-const DEFAULT_REPLICAS = 3;
 const DEFAULT_OPERATIONS = 100_000;
 const DEFAULT_SLOW_FACTOR = 10;
 
@@ -306,12 +315,13 @@ function buildCluster({
   const replicas =
     keyspace.n === undefined
       ? Object.fromEntries(
-          Object.entries(nodes).map(([dc, n]) => [dc, Math.min(DEFAULT_REPLICAS, n)]),
+          Object.entries(nodes).map(([dc, n]) => [dc, Math.min(CLUSTER_DEFAULTS.replicas, n)]),
         )
       : expandPerDataCentre(keyspace.n, Object.keys(nodes));
   // Linearizable keys go through consensus, so R, W and read repair do not apply.
   const requests: Partial<typeof consistency> = conflicts === "linearizable" ? {} : consistency;
-  const { level, r, w, pr, pw, fanOut = "all", repair = "background", hedge, digests } = requests;
+  const { level, r, w, pr, pw, fanOut = "all", hedge, digests } = requests;
+  const { repair = CLUSTER_DEFAULTS.repair } = requests;
   const accepts = (name: string) => hasEffect(`cluster.${name}`, target);
   return {
     nodes,
@@ -322,7 +332,8 @@ function buildCluster({
     write: toConsistency(w ?? level, pw),
     fanOut,
     repair,
-    wanMs: cluster.wan,
+    ...toWan(cluster.wan, Object.keys(nodes)),
+    ...toClientCentres(cluster.clientDc, replicas),
     ...(accepts("latency") && cluster.latency !== undefined && { latency: cluster.latency }),
     ...(accepts("costs") && cluster.costs !== "none" && { costs: cluster.costs }),
     ...(accepts("slow") && (cluster.slow ?? 1) > 1 && { slow: cluster.slow! }),
@@ -394,6 +405,7 @@ function buildWorkload(combination: Combination): RunWorkload {
   const { warmupTime, ...settings } = applicable;
   const { trace: __, ...conditions } = settings;
   const isTimed = warmupTime !== undefined && !isCold(combination);
+  const texts = Object.entries(properties).map(([key, each]) => [key, String(each)]);
   return {
     name,
     records,
@@ -403,8 +415,7 @@ function buildWorkload(combination: Combination): RunWorkload {
       : (warmup ?? Math.max(defaults.warmup, isTimed ? 1 : 0)),
     ...(isTimed && { warmupSeconds: warmupTime / 1000 }),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
-    valueBytes: value,
-    properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
+    ...applyValueSize(value, Object.fromEntries(texts)),
     ...settings,
     ...toConditionsField(conditions),
   };
@@ -430,9 +441,14 @@ function keepApplicable<Values extends object>(
   return Object.fromEntries(applicable) as Values;
 }
 
-/** Returns the only engine run for settings in which every list has exactly one value. */
-export function getSingleRun(part: PartSettings): RunSettings {
-  return makeRun(getSingleCombination(part), undefined);
+/**
+ * Returns the only engine run for settings in which every list has exactly one value.
+ *
+ * @param target the target whose default durability applies
+ */
+export function getSingleRun(part: PartSettings, target: TargetKind = "engine"): RunSettings {
+  const durability = listDurabilities(part, target);
+  return makeRun(getSingleCombination({ ...part, durability }), undefined);
 }
 
 export function getSingleLoad(part: PartSettings): PlannedLoad {

@@ -16,6 +16,7 @@ import { supportsThreads } from "../agents/generators.ts";
 import { loadCostProfile } from "../costs/profile.ts";
 import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
 import type { Path } from "../spec/experiment-error.ts";
+import { findClientCentreProblem, findPairProblem } from "../spec/topology.ts";
 import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
 import {
   checkQuorums,
@@ -30,6 +31,7 @@ import {
   getStoreTarget,
   getTarget,
   hasSeparateNodes,
+  isAttached,
   isDatabase,
   isEmbedded,
   isForeign,
@@ -275,6 +277,11 @@ function checkCluster(
   if (cluster.hedge && cluster.fanOut === "all")
     return { reason: "a read of all replicas cannot be hedged; set fanOut: r", at: "hedge" };
   const centres = Object.keys(nodes).length;
+  const unpaired = cluster.wanPairsMs && findPairProblem(cluster.wanPairsMs, Object.keys(nodes));
+  if (unpaired !== undefined) return { reason: unpaired, at: "wan" };
+  // Only a running cluster knows its data centres.
+  const misplaced = !isAttached(target) && findClientCentreProblem(cluster.clientCentres, replicas);
+  if (misplaced) return { reason: misplaced, at: "clientDc" };
   if (wanMs > 0 && centres === 1) {
     const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";
     return { reason, at: "wan" };

@@ -3,8 +3,8 @@
 
 import { findMix } from "../../workloads/patterns/mix.ts";
 import { PRESETS } from "../../workloads/ycsb/presets.ts";
+import { formatOperationMix, TRAFFIC_KINDS } from "../spec/traffic.ts";
 import type { RunWorkload } from "./planned-run.ts";
-import { formatOperationMix, TRAFFIC_KINDS } from "./traffic.ts";
 
 /** Returns a warning for each mix whose proportions were set and do not add up to 1. */
 export function listMixWarnings(workloads: readonly RunWorkload[]): string[] {
@@ -20,6 +20,8 @@ function createMixWarning({ name, properties }: RunWorkload): string | undefined
   });
   const sum = kinds.reduce((total, { weight }) => total + weight, 0);
   if (!kinds.some(({ isGiven }) => isGiven) || Math.abs(sum - 1) < 1e-6) return undefined;
+  // Percentages are as clear, and the flags of the traffic give them.
+  if (kinds.every(({ isGiven }) => isGiven) && Math.abs(sum - 100) < 1e-4) return undefined;
   const percent = Object.fromEntries(kinds.map((kind) => [kind.flag, (100 * kind.weight) / sum]));
   const unset = kinds.filter(({ isGiven, weight }) => !isGiven && weight > 0);
   const rest = round(1 - sum + (unset[0]?.weight ?? 0));

@@ -204,8 +204,6 @@ export interface PlannedRun extends PlannedLoad {
   readonly faults: readonly RunFault[];
   /** If present, the faults begin this long before the first operation, and so are detected. */
   readonly detectionMs?: number;
-  /** The data centres whose clients send all the load. Default: all that have replicas. */
-  readonly clientCentres?: readonly string[];
   /** The state in which the run expects to find the store. Default: filled. */
   readonly finds?: InitialStoreState;
   /**

@@ -8,7 +8,5 @@ quorum:
   workload: [workloada, workloadb, workloadc]
   target: processes
   clients: 4
-  durability: group
-  repair: background # as a default client reads
   value: 1000
   operations: 12000

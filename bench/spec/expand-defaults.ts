@@ -2,6 +2,7 @@
 // change between versions and the original file would then describe a different experiment.
 
 import type { TargetKind } from "../targets.ts";
+import { findCommonDurability } from "./default-durability.ts";
 import { SETTINGS } from "./table.ts";
 import { hasEffect } from "./unused-settings.ts";
 
@@ -38,6 +39,8 @@ export function expandDefaults(part: Raw, targets: readonly TargetKind[]): Raw {
     return targets.some((target) => hasEffect(name, target));
   });
   const expanded: Record<string, unknown> = { target: targets, ...Object.fromEntries(applicable) };
+  const durability = findCommonDurability(targets.filter((it) => hasEffect("durability", it)));
+  if (durability !== undefined) expanded.durability ??= durability;
   for (const { path, isGroup, value } of SETTINGS) {
     if (value === undefined || !targets.some((target) => hasEffect(path, target))) continue;
     const [group, name] = path.split(".") as [string, string?];

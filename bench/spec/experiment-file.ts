@@ -2,10 +2,11 @@
 
 import { z } from "zod";
 import type { EvaluatedClaim } from "../../reports/model/claims.ts";
+import type { YcsbLevels } from "../../workloads/ycsb/core-settings.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
 import { UsageError } from "../system/usage.ts";
 import type { TargetKind } from "../targets.ts";
-import { getTarget, isCalculated, isSimulated } from "../targets.ts";
+import { getTarget, isCalculated, isSimulated, listTargets } from "../targets.ts";
 import { withAgeingDefaults } from "./ageing-entry.ts";
 import { resolveEngineGroups, unpinBesideVersions } from "./engine-groups.ts";
 import { expandDefaults } from "./expand-defaults.ts";
@@ -18,6 +19,7 @@ import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
 import {
   checkDistinctNames,
   findWorkloadKind,
+  mergeLevels,
   mergeSizes,
   resolveWorkload,
   type WorkloadSource,
@@ -56,12 +58,14 @@ export interface ExperimentPart {
   readonly locator: PartLocator;
 }
 
-/** The costs of the simulated parts. */
-export interface CostOptions {
-  /** Replaces the costs in the file. */
+/** What a command adds to the parts of a file. */
+export interface PartOptions {
+  /** Replaces the costs of the simulated parts. */
   readonly costs?: string | undefined;
   /** Applies where the file has none. Default: `auto`. */
   readonly defaultCosts?: string | undefined;
+  /** Applies to the clusters for which the file has none. */
+  readonly defaultDurability?: string | undefined;
 }
 
 /**
@@ -70,7 +74,11 @@ export interface CostOptions {
  * @param store the address of a database to use instead of the target in the file
  * @throws ExperimentError with all errors that can be detected before planning
  */
-export function parseExperiment(text: string, store?: string, costs: CostOptions = {}): Experiment {
+export function parseExperiment(
+  text: string,
+  store?: string,
+  options: PartOptions = {},
+): Experiment {
   const source = new YamlSource(text);
   if (typeof source.data !== "object" || source.data === null || Array.isArray(source.data)) {
     const message = "the file contains no settings; start with `workload: workloada`";
@@ -92,7 +100,9 @@ export function parseExperiment(text: string, store?: string, costs: CostOptions
     ...common
   } = normalised;
   const applyOverrides = (data: RawSettings) =>
-    store === undefined ? withCosts(costs, data) : withStore(store, data);
+    store === undefined
+      ? withCosts(options, withDurability(options, data))
+      : withStore(store, data);
   const parts =
     named === undefined
       ? [parsePart(applyOverrides(common), new PartLocator(source, []))]
@@ -129,7 +139,20 @@ function withStore(address: string, data: RawSettings): RawSettings {
   return { ...Object.fromEntries(kept), store: { ...(isSettings ? levels : {}), address } };
 }
 
-function withCosts({ costs, defaultCosts }: CostOptions, data: RawSettings): RawSettings {
+function withDurability({ defaultDurability }: PartOptions, data: RawSettings): RawSettings {
+  const isDefaulted = defaultDurability !== undefined && isClusterPart(data);
+  return isDefaulted ? { durability: defaultDurability, ...data } : data;
+}
+
+function isClusterPart(part: RawSettings): boolean {
+  const targets = [part.target].flat();
+  return (
+    ["cluster", "keyspace", "addresses"].some((name) => name in part) ||
+    listTargets(({ store }) => store === "cluster").some((name) => targets.includes(name))
+  );
+}
+
+function withCosts({ costs, defaultCosts }: PartOptions, data: RawSettings): RawSettings {
   if ((costs ?? defaultCosts) === undefined || ![data.target].flat().map(String).some(isSimulated))
     return data;
   const { cluster = {} } = data;
@@ -198,11 +221,18 @@ function resolveWorkloadFiles(part: RawSettings, locator: PartLocator): RawSetti
     if (sources.length === 0) return part;
     // The workloads share the load, which the files set only if the experiment has none.
     const load = part.load ?? mergeSizes(sources, { records: 0, operations: 0, value: 0, time: 0 });
-    return { ...part, workload, ...(Object.keys(load).length > 0 && { load }) };
+    const levels = toLevelSettings(mergeLevels(sources), part);
+    return { ...part, ...levels, workload, ...(Object.keys(load).length > 0 && { load }) };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     throw createExperimentError(locator, [{ path: ["workload"], message: error.message }]);
   }
+}
+
+/** The levels of a file apply to a cluster for which the experiment has none. */
+function toLevelSettings({ read, write }: YcsbLevels, part: RawSettings): RawSettings {
+  if ((read ?? write) === undefined || !isClusterPart(part) || "consistency" in part) return {};
+  return { consistency: { r: read ?? "QUORUM", w: write ?? "QUORUM" } };
 }
 
 /** The workloads of a sequence share one entry, where a property is prefixed with its workload. */

@@ -21,7 +21,7 @@ import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
 import { nameEngineAmong } from "./engine-list.ts";
 import { ExperimentError } from "./experiment-error.ts";
-import { type CostOptions, type Experiment, parseExperiment } from "./experiment-file.ts";
+import { type Experiment, type PartOptions, parseExperiment } from "./experiment-file.ts";
 import { explainWorkloadArgument } from "./workload-source.ts";
 
 const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
@@ -90,7 +90,7 @@ export async function withFileContext<T>(
   }
 }
 
-interface ExperimentInput extends CostOptions {
+interface ExperimentInput extends PartOptions {
   /** Replaces the number of repeats in the file. */
   readonly repeat?: number | undefined;
   /** The address of a database to use instead of the target in the file. */
@@ -101,9 +101,9 @@ interface ExperimentInput extends CostOptions {
 
 export async function readExperiment(
   file: string,
-  { repeat, store, text = readExperimentText(file), ...costs }: ExperimentInput,
+  { repeat, store, text = readExperimentText(file), ...options }: ExperimentInput,
 ): Promise<Experiment> {
-  const experiment = await withFileContext(file, () => parseExperiment(text, store, costs));
+  const experiment = await withFileContext(file, () => parseExperiment(text, store, options));
   if (repeat === undefined) return experiment;
   const parts = experiment.parts.map((part) => {
     const { settings, written } = part;

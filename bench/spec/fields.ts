@@ -9,6 +9,7 @@ import { mergeProperties } from "../../workloads/properties.ts";
 import { createMissingAddonError } from "../addon-hooks.ts";
 import { UsageError } from "../system/usage.ts";
 import type { TargetKind } from "../targets.ts";
+import { findCommonDurability } from "./default-durability.ts";
 import { explainIssues } from "./explain.ts";
 import { normaliseFlag } from "./names.ts";
 import { parseValues } from "./numbers.ts";
@@ -191,7 +192,7 @@ export class SpecFields {
       ...this.#settings
         .filter(({ fields }) => this.all.includes(fields[0]!))
         .filter(({ setting }) => isInEffect(setting, complete, targets))
-        .map((accepted) => [getFlagName(accepted.fields[0]!), findDefault(accepted)]),
+        .map((accepted) => [getFlagName(accepted.fields[0]!), findDefault(accepted, targets)]),
     ];
     const given = this.all.flatMap((field) => {
       const value = spec[getSpecName(field)];
@@ -306,11 +307,11 @@ function declareSetting(setting: Setting, override: Override): Field[] {
 }
 
 /** Returns the default of a setting if it is a single value. */
-function findDefault({
-  setting,
-  defaultDescription,
-  default: own,
-}: AcceptedSetting): string | undefined {
+function findDefault(
+  { setting, defaultDescription, default: own }: AcceptedSetting,
+  targets: readonly TargetKind[],
+): string | undefined {
+  if (setting.path === "durability") return findCommonDurability(targets);
   const value = own ?? (defaultDescription === undefined ? setting.value : undefined);
   return value === undefined || typeof value === "object" ? undefined : String(value);
 }

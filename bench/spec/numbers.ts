@@ -177,6 +177,8 @@ export function parseDataCentres(text: string, defaultCount?: number): Record<st
     const [name = "", count = `${defaultCount ?? ""}`] = part.split(":");
     if (name === "")
       throw new UsageError(`--dc ${part}: missing data centre name; use the form eu:3`);
+    if (count === "" || name.includes("="))
+      throw new UsageError(`--dc ${part}: expected a name and its nodes; use the form eu:3`);
     if (centres.has(name)) throw new UsageError(`--dc ${text}: ${name} is listed twice`);
     centres.set(name, parseCount(`--dc ${name}`, count, { min: 1 }));
   }

@@ -5,13 +5,17 @@
 // settings.
 
 import { z } from "zod";
+import { CONFLICT_MODES } from "../../cluster/keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../../cluster/node-defaults.ts";
 import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../../engines/quantity.ts";
+import { hasValueSizes } from "../../workloads/catalogue.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { getTarget, listTargets } from "../targets.ts";
 import { ACCESS_SETTINGS } from "./access.ts";
 import { detection, placement, staleness } from "./computed.ts";
+import { ENGINE_DURABILITY } from "./default-durability.ts";
 import { rival, store } from "./external-stores.ts";
 import { timeline } from "./faults.ts";
 import {
@@ -31,6 +35,8 @@ import {
   withShorthand,
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
+import { clientCentres, distances } from "./topology.ts";
+import { isSizeRange, SIZE_RANGE_PROBLEM, valueSize } from "./value-size.ts";
 
 const NODES_MAX = 64;
 /** The maximum number of load generators in a run. */
@@ -73,11 +79,16 @@ const cluster = settings({
     flag: "--nodes <n>",
     text:
       "Number of nodes in the cluster. A single number, or one per data centre: " +
-      "{eu: 3, us: 3}. Nodes are named n1, n2, ... in this order. Clients run in " +
-      "every data centre that has replicas.",
+      "{eu: 3, us: 3}. Nodes are named n1, n2, ... in this order.",
   }),
-  wan: setting(oneOrMore(duration({ min: 0, max: 60_000 })).prefault("0ms"), {
-    text: "One-way latency between data centres, on targets sim and processes: 40ms.",
+  wan: setting(oneOrMore(distances).prefault("0ms"), {
+    text:
+      "One-way latency between data centres, on targets sim and processes: 40ms, or one for " +
+      "each pair: {a-b: 2ms, a-c: 70ms, b-c: 70ms}.",
+  }),
+  clientDc: setting(clientCentres.exactOptional(), {
+    text: "The data centre in which the clients run, or a list of several.",
+    default: "all that have replicas",
   }),
   latency: setting(oneOrMore(z.string()).exactOptional(), {
     text:
@@ -114,9 +125,7 @@ const keyspace = settings({
     default: "3, or the number of nodes if lower",
   }),
   conflicts: setting(
-    oneOrMore(choice("conflict policy", ["dvv", "vector-clock", "lww", "linearizable"])).prefault(
-      "dvv",
-    ),
+    oneOrMore(choice("conflict policy", CONFLICT_MODES)).prefault(CLUSTER_DEFAULTS.conflicts),
     {
       flag: "--conflicts <policy>",
       text:
@@ -175,7 +184,9 @@ const consistency = settings({
     default: "off",
   }),
   repair: setting(
-    oneOrMore(choice("read repair", ["background", "blocking", "off"])).prefault("background"),
+    oneOrMore(choice("read repair", ["background", "blocking", "off"])).prefault(
+      CLUSTER_DEFAULTS.repair,
+    ),
     {
       flag: "--repair <when>",
       text: "Read repair of stale replicas: background, blocking, off.",
@@ -245,9 +256,9 @@ const workload = settings({
       "Duration of the measured phase, such as 30s. Workloads that are not steady, such as " +
       "fills, are not ranked if it cuts their operations short.",
   }),
-  value: setting(oneOrMore(size({ min: 0, max: 2 ** 30 })).prefault(1000), {
+  value: setting(oneOrMore(valueSize()).prefault(1000), {
     flag: "--value <bytes>",
-    text: "Size of a value, such as 1KiB.",
+    text: "Size of a value, or a range: 200..10kB.",
   }),
   compressionRatio: setting(oneOrMore(compressionRatio()).exactOptional(), {
     flag: "--compression-ratio <ratio>",
@@ -284,6 +295,10 @@ const workload = settings({
   .refine(({ warmupTime, time }) => !warmupTime || time !== undefined, {
     message: "a timed warm-up requires a time for the measured phase too; add one, such as 15s",
     path: ["warmupTime"],
+  })
+  .refine(({ name, value }) => !value.some(isSizeRange) || name.every(hasValueSizes), {
+    message: SIZE_RANGE_PROBLEM,
+    path: ["value"],
   })
   .refine(({ name, trace }) => trace === undefined || name.includes(TRACE.name), {
     message:
@@ -436,7 +451,7 @@ const part = {
   engine: setting(
     oneOrMore(
       withShorthand(engine, "name", "expected an engine, or {name: lsm, tiered: true}"),
-    ).prefault("lsm"),
+    ).prefault(CLUSTER_DEFAULTS.engine),
     {
       text:
         "hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, a driver, a group of drivers " +
@@ -451,9 +466,10 @@ const part = {
     ).exactOptional(),
     { text: "External programs that run the benchmarks of db_bench." },
   ),
-  durability: setting(oneOrMore(choice("durability", DURABILITIES)).prefault("os"), {
+  durability: setting(oneOrMore(choice("durability", DURABILITIES)).exactOptional(), {
     flag: "--durability <level>",
-    text: "Durability of an acknowledged write on each replica: memory, os, group, sync.",
+    text: "Durability of acknowledged writes: memory, os, group, sync.",
+    default: `${ENGINE_DURABILITY}; ${CLUSTER_DEFAULTS.durability} on a cluster`,
   }),
   cache: setting(oneOrMore(size({ min: 0 })).prefault("32MiB"), {
     flag: "--cache <bytes>",

@@ -16,7 +16,7 @@ import { WorkloadError } from "../../workloads/errors.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
+import { resolveProperties, type YcsbLevels } from "../../workloads/ycsb/core-settings.ts";
 import { readInput } from "../system/input/input-file.ts";
 import { isModelFile } from "../system/input/model-file.ts";
 import { readModelSize } from "../system/input/trace-source.ts";
@@ -38,6 +38,8 @@ export interface WorkloadSource {
   readonly properties: Readonly<Record<string, string>>;
   /** The settings that the file gives, by the names of their flags. The user's own win. */
   readonly sizes: Sizes;
+  /** The consistency levels of a YCSB file. */
+  readonly levels?: YcsbLevels;
   readonly warnings: readonly string[];
 }
 
@@ -165,6 +167,17 @@ export function mergeSizes(sources: readonly WorkloadSource[], own: object): Siz
   );
 }
 
+/** Returns the consistency levels that the files give. Throws UsageError if they disagree. */
+export function mergeLevels(sources: readonly WorkloadSource[]): YcsbLevels {
+  const merge = (side: keyof YcsbLevels) => {
+    const [level, other] = new Set(sources.flatMap(({ levels }) => levels?.[side] ?? []));
+    if (other === undefined) return level;
+    const problem = `the workloads share the level of ${side}s, but have ${level} and ${other}`;
+    throw new UsageError(`${problem}; run them separately`);
+  };
+  return { read: merge("read"), write: merge("write") };
+}
+
 /**
  * Returns the `derived` fields of a recorded spec that remove the command's defaults for the sizes
  * that files give. A rerun would otherwise let those defaults override the files.
@@ -175,7 +188,8 @@ export function omitFileSizes(sources: readonly WorkloadSource[]): Record<string
 }
 
 /** The properties of YCSB that are settings here. `value` is the product of two properties. */
-const SIZE_PROPERTIES = /^(recordcount|operationcount|fieldlength|threadcount|target|maxexec.*)$/;
+const SETTING_PROPERTIES =
+  /^(recordcount|operationcount|fieldlength|threadcount|target|maxexec.*|.*consistencylevel)$/;
 /** These properties have only one valid value here. */
 const IMPLIED = ["workload", "insertcount"];
 /** These properties control YCSB's client and its output, not the operations. */
@@ -183,7 +197,7 @@ const CLIENT_PROPERTIES = /^(export|status|label|measurement|hdrhistogram|spin\.
 
 /** Whether a YCSB property shapes the operations or records, and no setting stands for it. */
 export function isWorkloadProperty(name: string): boolean {
-  return !SIZE_PROPERTIES.test(name) && !CLIENT_PROPERTIES.test(name) && !IMPLIED.includes(name);
+  return !SETTING_PROPERTIES.test(name) && !CLIENT_PROPERTIES.test(name) && !IMPLIED.includes(name);
 }
 
 function readYcsbFile(file: string, overrides: readonly string[]) {
@@ -191,7 +205,7 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
   const text = readInput(file, { fatal: false });
   try {
     const all = mergeProperties([text], overrides);
-    const { core, client, warnings } = resolveProperties([text], overrides);
+    const { core, client, levels, warnings } = resolveProperties([text], overrides);
     const [unsupported] = [
       core.insertCount !== core.recordCount && "insertstart or insertcount",
       core.fieldLengthDistribution === "histogram" && "fieldlengthdistribution=histogram",
@@ -201,11 +215,10 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
       const fix = `remove that, or use \`ringbench ycsb\` with -P ${file}`;
       throw new UsageError(`${file} sets ${unsupported}, which only ycsb supports; ${fix}`);
     }
-    const hasLength = all.has("fieldlength") || all.has("fieldcount");
     const sizes = Object.entries({
       records: Number(all.get("recordcount")) > 0 && core.recordCount,
       operations: core.operationCount,
-      value: hasLength && core.fieldCount * core.fieldLengthBytes,
+      value: core.fieldCount * core.fieldLengthBytes,
       time: client.maxExecutionTimeSec > 0 && `${client.maxExecutionTimeSec}s`,
       clients: all.has("threadcount") && client.threadCount,
       rate: client.targetOpsPerSec,
@@ -220,6 +233,7 @@ function readYcsbFile(file: string, overrides: readonly string[]) {
       name: CORE_NAME_PREFIX + path.basename(file).replace(/\.properties$/, ""),
       properties: Object.fromEntries(kept),
       sizes: Object.fromEntries(sizes.flatMap(([name, size]) => (size ? [[name, `${size}`]] : []))),
+      levels,
       warnings: notes.map((line) => `${file}: ${line}`),
     };
   } catch (error) {

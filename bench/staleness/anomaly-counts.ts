@@ -25,6 +25,8 @@ export class AnomalyCounts {
   staleReads = 0;
   versionsBehindMax = 0;
   writes = 0;
+  mergedWrites = 0;
+  siblingReads = 0;
   writesMissed = 0;
   /** The lost updates that another client overwrote. */
   overwritten = 0;
@@ -57,6 +59,8 @@ export class AnomalyCounts {
         : { behindMs: { p50: p50! / 1e6, p99: p99! / 1e6, max: behind.max / 1e6 } }),
       writes: this.writes,
       writesMissed: this.writesMissed,
+      mergedWrites: this.mergedWrites,
+      siblingReads: this.siblingReads,
       lostUpdates: this.overwritten + this.gone + goneEarlier,
       gone: this.gone,
       ...(goneEarlier > 0 && { goneEarlier }),

@@ -8,8 +8,8 @@
 //  - An update is lost if it was acknowledged, but neither a final value nor any other write
 //    descends from it.
 //
-// With siblings, the read before each write is checked like any other. In the workload `write-read`
-// these reads halve the share of stale reads.
+// A read that only fetches the context of a write is not counted, because nobody uses its value. In
+// the workload `write-read`, such reads would halve the share of stale reads.
 //
 // Two session guarantees are checked per client and key (Terry et al., Session Guarantees for
 // Weakly Consistent Replicated Data, PDIS 1994; jepsen.io/consistency lists them as single-process
@@ -151,6 +151,7 @@ export class StalenessOracle {
     const centre = selectForClient(this.#counts.centres, client);
     this.#counts.reads++;
     centre.reads++;
+    if (values.length > 1) this.#counts.siblingReads++;
     this.wasLastReadStale = false;
     // The first write of the key may have begun after the read.
     const writes = this.#keys.get(keyNumber);
@@ -162,6 +163,13 @@ export class StalenessOracle {
     if (this.wasLastReadStale) centre.staleReads++;
     this.#checkSessionGuarantees(client, writes, found);
     return found;
+  }
+
+  /** Like `endRead`, for a read that only fetches the context of a write. */
+  endContextRead(client: number, values: readonly Uint8Array[]): readonly VersionedWrite[] {
+    const writes = this.#keys.get(this.#end(client).keyNumber);
+    this.history?.recordSuccess(client, readWriteNumbers(values, writes));
+    return writes?.identifyWrites(values) ?? NO_WRITES;
   }
 
   /**
@@ -200,9 +208,11 @@ export class StalenessOracle {
     return value === undefined ? undefined : appendStamp(value, write.number);
   }
 
-  endWrite(client: number): void {
+  /** @param isMerged whether the value was computed from the one that was read */
+  endWrite(client: number, isMerged = false): void {
     const { writes, newest, write } = this.#end(client);
     this.#counts.writes++;
+    if (isMerged) this.#counts.mergedWrites++;
     // Without siblings, a write replaces all other values, even those that it has not seen.
     if (!this.#keepsSiblings) {
       for (const each of new Set([...newest, ...writes!.newest])) {

@@ -9,8 +9,9 @@ import type { StoreCalls } from "../../reports/model/result.ts";
 import { WorkloadError } from "../../workloads/errors.ts";
 import type { Entry } from "../../workloads/steps/public.ts";
 import { StepWorkload } from "../../workloads/steps/step-workload.ts";
+import { OperationKind } from "../../workloads/workload.ts";
 import { createCheckedClient } from "../measure/checks/checked-client.ts";
-import { selectForClient } from "../measure/loops/centres.ts";
+import { DEFAULT_CENTRE, selectForClient } from "../measure/loops/centres.ts";
 import type { KeyWrite, ScanRequest, StepBackend, StepDriver } from "../measure/steps/backend.ts";
 import { StepTarget } from "../measure/steps/step-target.ts";
 import type { TargetOptions } from "../measure/store.ts";
@@ -32,7 +33,11 @@ export function createClientTarget(parts: TargetOptions, given: ClientTargetOpti
   const clients = given.clients.map((client) => {
     return wrapClient(sample ? createCheckedClient(client, sample) : client);
   });
-  const options = { ...given, clients };
+  const options = { ...given, clients, isLinearizable: given.clients[0]!.isLinearizable === true };
+  const { centres = [DEFAULT_CENTRE] } = given;
+  // The totals count the parts of a read-modify-write as reads and updates, as YCSB does.
+  const hasParts = workload.kinds.includes(OperationKind.readModifyWrite);
+  if (centres.length > 1 || hasParts) parts.recorder.separateCentres(centres);
   if (!(workload instanceof StepWorkload)) return new ClientTarget(parts, options);
   return new StepTarget(workload, parts, createClientDriver(options));
 }
@@ -51,6 +56,7 @@ function createClientDriver(options: ClientTargetOptions): StepDriver {
   const shared: SharedState = { userBytes, acknowledged, failures, hasSiblings: false };
   return {
     isElsewhere: options.isElsewhere ?? false,
+    hasCentres: clients.length > 1,
     createBackend: (client) => new ClientBackend(selectForClient(clients, client), shared),
     isFatal: (error) =>
       error instanceof WorkloadError || isFatalClientError(error, clients[0]!, acknowledged),

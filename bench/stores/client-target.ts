@@ -3,7 +3,8 @@
 // A record is stored as a single value that contains all its fields, as in store.ts. In stores that
 // keep siblings, updates, read-modify-writes and deletes always read first and write with the
 // context of that read, since a write without a context would create a sibling. In other stores, a
-// complete record is written without a read.
+// complete record is written without a read. In a linearizable keyspace, a write that depends on a
+// read is a compare-and-set, which is repeated with a new read until it succeeds.
 //
 // If a read returns siblings, the bytewise greatest is used as the value, so that all readers of
 // the same siblings agree. Such reads are counted. The next write with their context resolves the
@@ -13,7 +14,7 @@ import { type Operation, OperationKind } from "../../workloads/workload.ts";
 import { selectForClient } from "../measure/loops/centres.ts";
 import { OperationStep, StoreTarget, type TargetOptions } from "../measure/store.ts";
 import type { Found, StoreClient } from "../measure/store-client.ts";
-import { Outcome, PENDING, type TargetResult } from "../measure/target.ts";
+import { isMultiStep, Outcome, PENDING, type TargetResult } from "../measure/target.ts";
 import { getStoreFeatures } from "../measure/workload-requirements.ts";
 import { type VersionedWrite, withoutStamp } from "../staleness/key-writes.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
@@ -28,6 +29,10 @@ const CAS_RETRY_SECONDS_MAX = 10;
 export interface ClientTargetOptions {
   /** One for each data centre with clients (`listClientCentres`). */
   readonly clients: readonly StoreClient[];
+  /** The names of those data centres. Default: there is only one. */
+  readonly centres?: readonly string[];
+  /** See `StoreClient`. */
+  readonly isLinearizable?: boolean;
   /** Whether the store runs in other processes. */
   readonly isElsewhere?: boolean;
   /** Errors of the nodes' background work; the first one ends the run. */
@@ -64,6 +69,7 @@ export class ClientTarget extends StoreTarget {
   readonly #clients: readonly StoreClient[];
   /** Whether writes must carry the context of a read. */
   readonly #needsContext: boolean;
+  readonly #comparesAndSets: boolean;
   readonly #failures: readonly unknown[];
   readonly #userBytes: UserBytes;
   readonly #oracle: StalenessOracle | undefined;
@@ -72,6 +78,8 @@ export class ClientTarget extends StoreTarget {
   readonly #failuresByCode = new Map<string, number>();
   /** When the operation of each client began. */
   readonly #startNs: Float64Array;
+  /** When the write of each client's operation began, if a read came first. */
+  readonly #writeNs: Float64Array;
   #readsWithSiblings = 0;
   #siblingsMax = 1;
   #retried = 0;
@@ -82,17 +90,20 @@ export class ClientTarget extends StoreTarget {
     this.isElsewhere = given.isElsewhere ?? false;
     this.#clients = given.clients;
     this.#needsContext = given.clients[0]!.wantsContext;
+    this.#comparesAndSets = this.requirements.comparesAndSets || given.isLinearizable === true;
     this.#failures = given.failures ?? [];
     this.#userBytes = given.userBytes;
     this.#oracle = given.oracle;
     this.#recorder = parts.recorder;
     this.#acknowledged = given.acknowledged ?? { hasAny: false };
     this.#startNs = new Float64Array(parts.clients);
+    this.#writeNs = new Float64Array(parts.clients);
+    this.finishFromKind = OperationKind.read;
   }
 
   start(client: number, operation: Operation): TargetResult {
     if (this.#failures.length > 0) return this.fail(client, operation, this.#failures[0]);
-    if (this.requirements.comparesAndSets) this.#startNs[client] = this.clock.now();
+    if (this.#comparesAndSets) this.#startNs[client] = this.clock.now();
     switch (operation.kind) {
       case OperationKind.read:
         this.#read(client, operation);
@@ -139,7 +150,7 @@ export class ClientTarget extends StoreTarget {
       this.recordStep(client, operation, OperationKind.update);
     if (operation.kind !== OperationKind.read) {
       this.#acknowledged.hasAny = true;
-      this.#oracle?.endWrite(client);
+      this.#oracle?.endWrite(client, isMultiStep(operation));
       return Outcome.ok;
     }
     this.#checkRead(client, result);
@@ -153,6 +164,25 @@ export class ClientTarget extends StoreTarget {
     this.#failuresByCode.set(code, (this.#failuresByCode.get(code) ?? 0) + 1);
     this.#oracle?.fail(client, code);
     return super.fail(client, operation, error);
+  }
+
+  override finish(
+    client: number,
+    operation: Operation,
+    outcome: Outcome,
+    intendedNs: number,
+    sentNs: number,
+    doneNs: number,
+  ): void {
+    const { kind, field } = operation;
+    this.#recorder.recordInCentre(client, kind, outcome, intendedNs, sentNs, doneNs);
+    const hasRead = field >= 0 || this.#needsContext;
+    if (kind === OperationKind.update && hasRead && outcome === Outcome.ok) {
+      // The write by itself would have waited as long for a free client.
+      const writeNs = this.#writeNs[client]!;
+      this.#recorder.recordUpdateWrite(client, writeNs - (sentNs - intendedNs), writeNs, doneNs);
+    }
+    super.finish(client, operation, outcome, intendedNs, sentNs, doneNs);
   }
 
   notes(): readonly string[] {
@@ -235,7 +265,7 @@ export class ClientTarget extends StoreTarget {
     }
     this.recordStep(client, operation, OperationKind.update);
     this.#acknowledged.hasAny = true;
-    this.#oracle?.endWrite(client);
+    this.#oracle?.endWrite(client, true);
     return Outcome.ok;
   }
 
@@ -257,7 +287,10 @@ export class ClientTarget extends StoreTarget {
   /** Sends the write of an operation after its read. */
   #writeAfterRead(client: number, operation: Operation, phase: number, read: Found): TargetResult {
     const { kind, field } = operation;
-    const seen = this.#checkRead(client, read);
+    const seen =
+      phase === OperationStep.readToWrite
+        ? this.#oracle?.endContextRead(client, read.values)
+        : this.#checkRead(client, read);
     const record = this.#recordRead(operation, read);
     if (kind === OperationKind.readModifyWrite) {
       const outcome = record === undefined ? Outcome.notFound : Outcome.ok;
@@ -267,13 +300,9 @@ export class ClientTarget extends StoreTarget {
     if (field >= 0 && record === undefined && phase === OperationStep.readToMerge)
       return Outcome.notFound;
     const value = this.#buildValue(operation, phase, record);
-    if (
-      this.requirements.comparesAndSets &&
-      value !== undefined &&
-      phase === OperationStep.readToMerge
-    ) {
+    this.#writeNs[client] = this.clock.now();
+    if (this.#comparesAndSets && value !== undefined && phase === OperationStep.readToMerge)
       return this.#compareAndSet(client, operation, value, read.values[0], seen);
-    }
     this.phases[client] = OperationStep.writeMerged;
     const context = this.#needsContext ? read.context : undefined;
     return this.#write(client, operation, value, context, seen);
@@ -349,6 +378,6 @@ function createCasTimeoutError(): StoreError {
   const what =
     `an update's compare-and-set kept failing for ${CAS_RETRY_SECONDS_MAX} s because the value ` +
     "differed from the one it had read";
-  const advice = "use a read consistency level that is never stale, more records, or fewer clients";
+  const advice = "use more records, fewer clients, or a level whose reads are never stale";
   return new StoreError("STORE_OUTRUN", `${what}: ${advice}`);
 }

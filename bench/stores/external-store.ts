@@ -34,6 +34,8 @@ interface ExternalStoreOptions {
   readonly supports: Capabilities;
   /** Creates the clients for a target: one per data centre with clients. */
   readonly clients: () => readonly StoreClient[];
+  /** The names of those data centres, if there are several. */
+  readonly centres?: readonly string[];
   /** Detects stale reads. */
   readonly oracle?: StalenessOracle | undefined;
   /**

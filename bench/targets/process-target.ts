@@ -52,12 +52,13 @@ const REMOVAL_REPORT_NS = 5e9;
 
 async function startNodes({ run, clock, timer, dataDir, instrument }: RunTargetOptions) {
   const cluster = run.cluster!;
-  const { nodes, wanMs, slow, slowAll, hints = true, antiEntropy = true } = cluster;
+  const { nodes, wanMs, wanPairsMs, slow, slowAll, hints = true, antiEntropy = true } = cluster;
   const layout = {
     engine: run.engine,
     engineSettings: run.engineSettings,
     nodes,
     wanMs,
+    ...(wanPairsMs && { wanPairsMs }),
     hints,
     antiEntropy,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
@@ -94,7 +95,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     await started.close();
   };
   try {
-    const connected = await connectClients(options, started.addresses);
+    const connected = await connectClients(options, started.addresses, {}, cluster.clientCentres);
     const { exited } = started;
     // Requests would otherwise wait for the dead nodes until their timeouts.
     exited.addEventListener("abort", () => {
@@ -155,12 +156,13 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
  */
 export async function createRemoteTarget(options: RunTargetOptions): Promise<RunTarget> {
   const addresses = options.run.addresses!;
-  const connected = await connectClients(options, addresses, options.credentials);
+  const planned = options.run.cluster!;
+  const { credentials } = options;
+  const connected = await connectClients(options, addresses, credentials, planned.clientCentres);
   const [connection] = connected.connections as [Connection];
-  const { nodes, wanMs } = connection;
+  const { nodes, wanMs, wanPairsMs } = connection;
   const notes = await checkNodesReachable(connection, options.warn);
   const { conflicts, durability, replicas, quorum } = connected.keyspace;
-  const planned = options.run.cluster!;
   const cluster = {
     ...planned,
     nodes: { [DEFAULT_CENTRE]: nodes },
@@ -168,6 +170,7 @@ export async function createRemoteTarget(options: RunTargetOptions): Promise<Run
     conflicts,
     sloppy: quorum === "sloppy",
     wanMs,
+    ...(wanPairsMs && { wanPairsMs }),
   };
   const run = { ...options.run, engine: "cluster" };
   const space = new ClusterSpace(createSpaceName(), connected.keyspace);
@@ -239,12 +242,11 @@ async function createConnectedTarget(
   cluster: MeasuredCluster,
   { measure, end, counters, space }: ConnectedParts,
 ): Promise<RunTarget> {
-  const centres = listClientCentres(keyspace.replicas);
+  const centres = listClientCentres(cluster);
   // Stale reads can be detected only if this process sends all the requests.
   const oracle =
     measure === undefined ? new StalenessOracle(clock, keepsSiblings(cluster), centres) : undefined;
-  const senders = connections.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
-  const module = createRemoteClusterModule(senders, keyspace, cluster, peers, {
+  const module = createRemoteClusterModule(connections, keyspace, cluster, peers, {
     space,
     oracle,
     counters,
@@ -281,7 +283,6 @@ async function createConnectedTarget(
     oneWayMs: wanMs,
     close: async () => {
       await store.close();
-      for (const connection of connections) if (!senders.includes(connection)) connection.close();
       await end();
     },
     injectFaults: rejectAllFaults(run),

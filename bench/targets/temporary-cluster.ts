@@ -58,6 +58,7 @@ type TemporaryLayout = Pick<
   | "engineSettings"
   | "nodes"
   | "wanMs"
+  | "wanPairsMs"
   | "cacheBytes"
   | "keyspaces"
   | "hints"

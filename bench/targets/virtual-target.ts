@@ -14,6 +14,7 @@ import { SimulatedConnections } from "../../cluster/simulation/world/connections
 import type { DelayModel, DistanceLookup } from "../../cluster/simulation/world/network.ts";
 import type { Scheduler } from "../../cluster/simulation/world/scheduler.ts";
 import { World } from "../../cluster/simulation/world/world.ts";
+import { getCentreDelayMs, type Wan } from "../../cluster/transport/wan.ts";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
@@ -64,7 +65,7 @@ export async function createVirtualTarget(
   const { engine, engineSettings, isStandIn } = await loadSimulatedEngine(run);
   const keyspace = createMeasuredKeyspace("data", cluster, run.durability);
   const ring = planEvenRing(cluster.nodes, cluster.replicas);
-  const centres = listClientCentres(cluster.replicas);
+  const centres = listClientCentres(cluster);
   const names = new Map(centres.map((dc) => [getClientName(dc, centres), dc]));
   const legs = new MessageLegs(model, (id) => names.has(id));
   const centreById = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
@@ -80,7 +81,7 @@ export async function createVirtualTarget(
     ring,
     random,
     getDelayUs: processors?.getDelayUs ?? legs.sampleDelayUs,
-    getDistance: createWanLookup(cluster.wanMs, centreById),
+    getDistance: createWanLookup(cluster, centreById),
   });
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
@@ -90,14 +91,13 @@ export async function createVirtualTarget(
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new SizeRecordingClient(client, keyspace, cluster);
   });
-  const senders = clients.filter((_, i) => run.clientCentres?.includes(centres[i]!) ?? true);
   const time = createVirtualTime(world.scheduler);
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
   const measured: NonEngineStore = {
     durability: keyspace.durability,
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
-    newTarget: (parts) => createClientTarget(parts, { clients: senders, oracle, userBytes }),
+    newTarget: (parts) => createClientTarget(parts, { clients, centres, oracle, userBytes }),
     stats: () => ({
       ...sumStats(isStandIn ? [] : [...engines.values()].map((each) => each.stats())),
       userBytesWritten: userBytes.written,
@@ -205,12 +205,14 @@ function describeSimulation(
 }
 
 function createWanLookup(
-  wanMs: number,
+  wan: Wan,
   centreById: ReadonlyMap<string, string>,
 ): DistanceLookup | undefined {
-  if (wanMs === 0) return undefined;
-  const latency = { oneWayMs: wanMs, jitterMs: wanMs / 50 };
-  return (from, to) => (centreById.get(from) === centreById.get(to) ? undefined : latency);
+  if (wan.wanMs === 0) return undefined;
+  return (from, to) => {
+    const oneWayMs = getCentreDelayMs(wan, centreById.get(from)!, centreById.get(to)!);
+    return oneWayMs === 0 ? undefined : { oneWayMs, jitterMs: oneWayMs / 50 };
+  };
 }
 
 /** Network name of the client in a data centre. */

@@ -2,6 +2,7 @@
 
 import { createSettingsError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../node-defaults.ts";
 import type { Consistency } from "../replication/consistency.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
@@ -80,7 +81,7 @@ export interface DeleteOptions extends WriteOptions {
 export const READ_MODE: ReadMode = {
   fanOut: "all",
   digests: true,
-  repair: "background",
+  repair: CLUSTER_DEFAULTS.repair,
   hedge: false,
 };
 

@@ -221,10 +221,12 @@ export class ConcurrencyLimit {
 
 /**
  * One error shared by all locally rejected requests: there may be many, and a stack is of no use.
+ * It names no cause, because a frozen replica fills the queue just as busy nodes do.
  */
 export const CLIENT_OVERLOADED_ERROR = new ClusterError(
   "CLUSTER_OVERLOADED",
-  "the nodes are overloaded, and the request would miss its deadline; retry later, or add nodes",
+  "so many earlier requests await replies that this one would miss its deadline; retry later, " +
+    "and check whether a node is frozen or out of CPU time",
 );
 const QUEUE_TIMEOUT_FRACTION = 0.25;
 const REJECTIONS_PER_TICK_MAX = 1000;

@@ -225,6 +225,10 @@ export const nodeConfigSchema = z
         "An artificial one-way delay between data centres in milliseconds, the same on all " +
           "nodes. Intended for benchmarks on one machine.",
       ),
+    wanPairsMs: z
+      .record(z.string(), timeIn("ms", z.number().min(0).max(WAN_MS_MAX)))
+      .optional()
+      .describe("Shorter delays than wanMs for single pairs of data centres, such as {eu-uk: 5}."),
     upkeepBytesPerSecond: bandwidth
       .prefault(NODE_DEFAULTS.upkeepBytesPerSecond)
       .describe(

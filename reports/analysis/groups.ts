@@ -248,7 +248,9 @@ export function formatConditions(
  * whose rows do not record it.
  */
 function formatValueSize(rows: readonly Row[]): string | undefined {
-  const { valueBytes, benchmark, storeCalls } = rows[0]!;
+  const { valueBytes, benchmark, storeCalls, properties } = rows[0]!;
+  // The property states the sizes, of which `valueBytes` is only the largest.
+  if (properties?.valuesize?.includes(":")) return undefined;
   const mean = computeSpread(rows.map(({ meanValueBytes }) => meanValueBytes))?.median;
   if (mean === valueBytes) return formatBytes(mean);
   const average = mean === undefined ? undefined : `${formatBytes(Math.round(mean))} on average`;

@@ -233,6 +233,8 @@ function hasCompactionBacklog({
 
 /** Returns undefined unless an engine's setting would have produced the metric. */
 export function describeUncountedMetric(rows: readonly Row[], metric: Metric): string | undefined {
+  if (metric.name === "lostUpdates" && rows.every(({ staleness }) => staleness !== undefined))
+    return "no write of this workload depends on a read, so it cannot show lost updates";
   const isStatistic = /^stats\.|^writeAmplification$/.test(metric.name);
   const isUncounted = rows.some(({ store, stats }) => {
     return store?.engine === "rocksdb-native" && stats.bytesWritten === undefined;

@@ -6,6 +6,7 @@ import type { Row } from "../model/result.ts";
 /** Metrics that already have a column whose name predates METRICS and must not change. */
 const METRICS_WITH_FIXED_COLUMN: ReadonlySet<string> = new Set([
   ...["opsPerSec", "settledOpsPerSec", "cpuNs", "staleReads", "availability", "errors"],
+  "lostUpdates",
   ...["mean", "p50", "p95", "p99", "p999", "max", "peakAnonymousBytes"],
   ...["deviceBytesReadPerOperation", "deviceBytesWrittenPerOperation", "deviceWriteAmplification"],
 ]);
@@ -24,7 +25,7 @@ const ENGINE_CPU_COLUMN = "engineCpuNsPerOperation";
 const ADDED_COLUMNS: readonly string[] = [
   ...[ENGINE_CPU_COLUMN, "threads"],
   ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode", "clusterDigests"],
-  ...["engineMemoryBytes", "mappedBytes", "peakDiskBytes"],
+  ...["engineMemoryBytes", "mappedBytes", "peakDiskBytes", "siblings"],
 ];
 
 /** Says how the operations of a run reached its store. The cells of defaults are empty. */

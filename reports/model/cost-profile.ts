@@ -9,12 +9,7 @@ export const COST_PROFILE_FORMAT = "ringbench-costs-1";
 export const CALIBRATED_VALUE_BYTES = 4000;
 
 /** The kinds of work that a profile does not price (analysis/quorum/model-limits.ts). */
-export const unmodelledWorkSchema = z.enum([
-  "scans",
-  "large values",
-  "uncached data",
-  "native syncs",
-]);
+export const unmodelledWorkSchema = z.enum(["scans", "large values", "uncached data"]);
 
 /** With larger costs, a few dozen requests at once would time out. */
 const COST_US_MAX = 10_000;

@@ -18,7 +18,7 @@ const checkedSettingSchema = z.object({
   isOverallChoice: z.literal(true).optional(),
   /** If no setting qualifies and this is the best for a trade-off: what the user must accept. */
   concession: z.string().optional(),
-  /** The worst of the runs with killed nodes: the highest p99 of reads or writes. */
+  /** The worst of the runs with killed nodes: the highest p99 of the requests that have a limit. */
   outage: z.object({ p99Ns: z.number(), isOverloaded: z.boolean() }).optional(),
   /** The requirements that the setting is not certain to meet. */
   misses: z.array(
@@ -27,6 +27,7 @@ const checkedSettingSchema = z.object({
         "read-p99",
         "write-p99",
         "staleness",
+        "lost-updates",
         "survival",
         "durability",
         "overload",
@@ -63,6 +64,8 @@ const checkedSettingSchema = z.object({
 });
 
 export const quorumAdviceSchema = z.object({
+  /** A sentence with the engines, conflict policies and durability of the whole result. */
+  cluster: z.string().optional(),
   /** Each requirement in words. */
   requirements: z.array(z.string()),
   /** The requirements that are upper limits. `staleFraction` is from 0 to 1. */

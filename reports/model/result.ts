@@ -367,6 +367,11 @@ const rowSchema = z.object({
   /** Those of `notes` that can change the answer, with their kinds and weights. */
   typedNotes: z.array(noteSchema).optional(),
   perOperation: z.array(operationSchema),
+  /**
+   * The operations of the clients in each data centre. Here a read-modify-write counts only as a
+   * whole, so a run that has any also has this field with a single data centre.
+   */
+  perCentre: z.record(z.string(), z.array(operationSchema)).optional(),
   /** Present if the workload is a user's file, in which case `perOperation` lists its steps. */
   storeCalls: storeCallsSchema.optional(),
   intervals: z.array(intervalSchema),

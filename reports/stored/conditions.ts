@@ -4,6 +4,7 @@
 import { formatBytes, formatCount, formatDuration, formatRate } from "../format.ts";
 import type { Environment, Loop, Result, Row, RowFault } from "../model/result.ts";
 import { listModelConditions } from "./model-conditions.ts";
+import { formatClientCentres, formatDistances } from "./topology.ts";
 
 /**
  * Returns a key for the hardware and system. Values are compared only between machines with equal
@@ -57,7 +58,7 @@ export function nameRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     loop: formatLoop(row.loop),
     target: row.target === undefined ? "" : formatRowTarget(row.target),
     latency: cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
-    wan: cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
+    wan: formatTopology(cluster),
     faults: row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
     properties: formatSettings(row.properties),
     cold: row.cold ? "cold store" : "",
@@ -67,6 +68,13 @@ export function nameRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)
     model: listModelConditions(row),
     access: listAccessConditions(row.conditions),
   };
+}
+
+function formatTopology(cluster: Row["cluster"]): string {
+  if (cluster === undefined) return "";
+  const distances = formatDistances(cluster);
+  const parts = [distances && `${distances} between data centres`, formatClientCentres(cluster)];
+  return parts.filter(Boolean).join(", ");
 }
 
 /**
@@ -135,6 +143,7 @@ function getKeyWithoutLoad(row: Row): string {
   const key: unknown[] = [benchmark, durability, records, valueBytes, cacheBytes, ...load];
   key.push(row.cores ?? 1, row.target ?? "", row.cluster?.latency ?? "", row.cluster?.wanMs ?? 0);
   key.push(row.faults ?? [], formatSettings(row.properties));
+  if (row.cluster?.wanPairsMs || row.cluster?.clientCentres) key.push(formatTopology(row.cluster));
   if (row.cold) key.push("cold");
   if (row.waitForCompactions) key.push("waits");
   if (row.memoryBytes !== undefined) key.push(row.memoryBytes);

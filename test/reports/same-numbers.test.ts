@@ -72,7 +72,9 @@ function printQuorums({ rows }: Result): string {
     return summarizeRun(row, createTestRun(createClusterSpec(row.cluster!.r!, row.cluster!.w!)));
   });
   const options = { width: 200, isVerbose: true };
-  return toPlainText(formatSettingTables([{ rows: summaries, runs: rows }], options).flat());
+  return toPlainText(
+    formatSettingTables([{ rows: summaries, runs: rows, required: {} }], options).flat(),
+  );
 }
 
 function printYcsb({ rows }: Result): string {

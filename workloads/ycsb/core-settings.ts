@@ -7,11 +7,15 @@ import { PROPERTY_TABLE, type PropertyName } from "./property-table.ts";
 export interface ResolvedProperties {
   readonly core: CoreSettings;
   readonly client: ClientProperties;
+  readonly levels: YcsbLevels;
   /** All properties with their effective values, including defaults. */
   readonly inForce: Readonly<Record<string, string>>;
   /** One-line warnings about YCSB behaviour that may surprise the user. */
   readonly warnings: readonly string[];
 }
+
+/** The consistency levels that the properties ask for. */
+export type YcsbLevels = Readonly<Partial<Record<"read" | "write", string | undefined>>>;
 
 export interface CoreSettings {
   readonly recordCount: number;
@@ -124,7 +128,13 @@ export function resolveProperties(
   const inForce = reader.getEffectiveValues();
   inForce.recordcount = String(core.recordCount);
   inForce.insertcount = String(core.insertCount);
-  return { core, client: readClientProperties(reader), inForce, warnings: collectWarnings(reader) };
+  const readLevel = (side: "read" | "write") => {
+    const name = `${side}consistencylevel` as const;
+    return (reader.text(`cassandra.${name}`) ?? reader.text(`scylla.${name}`))?.toUpperCase();
+  };
+  const levels = { read: readLevel("read"), write: readLevel("write") };
+  const client = readClientProperties(reader);
+  return { core, client, levels, inForce, warnings: collectWarnings(reader) };
 }
 
 function readCoreSettings(reader: PropertyReader<PropertyName>): CoreSettings {

@@ -126,6 +126,12 @@ const YCSB_PROPERTIES = {
     "failed operations are counted by status, not timed",
   ),
   latencytrackederrors: refusedProperty("", "failed operations are counted by status, not timed"),
+
+  // The consistency levels of the bindings for Cassandra and ScyllaDB. The store checks the names.
+  "cassandra.readconsistencylevel": textProperty(),
+  "cassandra.writeconsistencylevel": textProperty(),
+  "scylla.readconsistencylevel": textProperty(),
+  "scylla.writeconsistencylevel": textProperty(),
 } satisfies Record<string, PropertySpec>;
 
 /** Properties that only ringbench has. */

@@ -3,6 +3,7 @@
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import type { ComparedDatabase } from "../../addon-stores.ts";
 import type { Session } from "../../run/benchmark.ts";
+import { listDurabilities } from "../../spec/default-durability.ts";
 import { getStoreAddressFlags } from "../../spec/external-stores.ts";
 import { isLocalStoreName } from "../../spec/store-addresses.ts";
 import type { PartSettings } from "../../spec/table.ts";
@@ -22,7 +23,7 @@ export async function openCompared(
   const [entry] = part.store ?? [];
   if (entry?.address === undefined) return undefined;
   const { address: given, ...levels } = entry;
-  const { durability } = part;
+  const durability = listDurabilities(part, "store");
   if (session.isDryRun) {
     const isLocal = isLocalStoreName(given);
     const name = isLocal ? given : (await parseStoreAddress(given)).kind.name;

@@ -69,7 +69,9 @@ export function explainDbBenchFlags(
     const isRingbenchFlag = option?.isBoolean() ? value === undefined : option !== undefined;
     // db_bench has counts after these flags, whereas early releases had consistency levels.
     const isLevel = /^(?:reads|writes)$/.test(name) && /^[a-z]/i.test(value ?? args[i + 1] ?? "");
-    if (isRingbenchFlag || isLevel) continue;
+    // Here these two are shares.
+    const isCount = /^(?:reads|deletes)$/.test(name) && /^-?\d+$/.test(value ?? args[i + 1] ?? "");
+    if ((isRingbenchFlag && !isCount) || isLevel) continue;
     const replacement = DB_BENCH_FLAGS.get(name);
     const isUnlisted = typed.includes("_") && !hasFlag(`--${typed.replaceAll("_", "-")}`);
     if (replacement && hasFlag(replacement.split(" ")[0]!)) replacements.set(flag, replacement);

@@ -107,7 +107,8 @@ export class SavedCommand {
     };
     const fileFlags: GivenFlags = this.#given.map(([name, values]) => {
       const option = findOption(name);
-      if (option === undefined) return renameSavedFlag(command, name, values);
+      const renamed = renameSavedFlag(command, name, values);
+      if (option === undefined || renamed[0] !== name) return renamed;
       return name === option.long ? [name, values] : toCanonicalFlag(option, values);
     });
     const positionals: string[] = [];

@@ -51,9 +51,6 @@ export function explainBindingProperty(property: string): string | undefined {
   const known = BINDINGS.find(({ name }) => name.test(prefix))?.flags;
   const flags = known ?? (CONNECTION_PROPERTY.test(property) ? "--store ADDRESS" : undefined);
   if (flags === undefined) return undefined;
-  if (property.endsWith("consistencylevel")) {
-    return `property ${quoteInput(property)} is not supported: use --read-level or --write-level`;
-  }
   // The text is the same for all properties of a binding, so that it can be printed once.
   const properties = known === undefined ? "hosts, port and db.*" : `${prefix}.*`;
   return `the properties ${properties} configure a YCSB binding: remove them, and use ${flags}`;

@@ -68,6 +68,8 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   readonly findEngine?: ((row: Row, outcome: Outcome<Details>) => string) | undefined;
   /** Whether the verdict determines the exit code even if rows have failed. Default: false. */
   readonly allowsFailedRows?: boolean;
+  /** Whether the verdict covers failed operations, so that only a failed run overrides it. */
+  readonly allowsErrors?: (details: Details) => boolean;
   /**
    * Whether to print the report's path and the next command to standard output (never with
    * `--json`). Default: false.
@@ -207,8 +209,7 @@ async function conclude<Details>(
   const isOnStdout = measuring.printsReportPath && !isJson;
   const print = isOnStdout ? (line: string) => context.out(`${line}\n`) : context.warn;
   if (reportFile !== undefined) print(`report: ${reportFile}`);
-  const exit =
-    reportFailure(context, { ...outcome, result }, measuring.allowsFailedRows === true) ?? verdict;
+  const exit = reportFailure(context, { ...outcome, result }, measuring) ?? verdict;
   const isComplete = exit !== Exit.failed && exit !== Exit.interrupted && result.rows.length > 0;
   if (canResume) {
     const args = measuring.resumeArgs ?? context.argv;
@@ -267,10 +268,10 @@ function formatCommandLine({ program }: CliContext, args: readonly string[]): st
 /**
  * Prints why the benchmark failed, and returns the matching exit code; undefined if it succeeded.
  */
-function reportFailure(
+function reportFailure<Details>(
   { warn }: CliContext,
-  { result, failures, isInterrupted }: Outcome<unknown>,
-  allowsFailedRows: boolean,
+  { result, failures, isInterrupted, details }: Outcome<Details>,
+  { allowsFailedRows, allowsErrors }: MeasuringCommand<Details>,
 ): Exit | undefined {
   // The root cause is printed last, where the user looks first.
   for (const failure of failures.toReversed()) warn(toFailure(failure).line);
@@ -284,7 +285,7 @@ function reportFailure(
     warn(`interrupted: the result is partial${isEmpty ? ", and has no rows to report" : ""}`);
     return Exit.interrupted;
   }
-  const reason = allowsFailedRows ? undefined : describeFailedRows(result);
+  const reason = allowsFailedRows ? undefined : describeFailedRows(result, allowsErrors?.(details));
   if (reason === undefined) return undefined;
   warn(reason);
   return Exit.failed;

@@ -27,6 +27,11 @@ import {
 } from "../../../reports/text/layout/table.ts";
 import { formatAnswerLines, splitSentences, wrapText } from "../../../reports/text/layout/wrap.ts";
 import { formatSharedTraits, shortenStoreNames } from "../../../reports/text/names/store-names.ts";
+import {
+  buildCentreTable,
+  hasUnlikeCentres,
+  listCentreLatencies,
+} from "../../../reports/text/quorum/centre-table.ts";
 import { summariseConsistency } from "../../../reports/text/quorum/consistency-summary.ts";
 import { composeLevelAnswer } from "../../../reports/text/quorum/level-answer.ts";
 import { findLeadingGrids, omitGridGroups } from "../../../reports/text/quorum/level-grid.ts";
@@ -140,6 +145,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
     ...computed,
     ...formatLevelGrids(grids, width),
     ...lines,
+    ...formatCentreLatencies(sets, width),
     ...(legend.length > 0 ? [...legend, ""] : []),
     ...ageing.flatMap((study) => [...formatAgeingLines(study, width), ""]),
     ...formatClaimsTable(result),
@@ -189,4 +195,14 @@ function describeMarks(sets: readonly ComparisonSet[]): Record<Mark, string> {
     ahead: `${[...extremes].join(" or ")} in these runs (not a verdict)`,
     rival: "may be as fast",
   };
+}
+
+function formatCentreLatencies(sets: readonly ComparisonSet[], width: number): TextLine[] {
+  return sets.flatMap(({ title, groups }) => {
+    const entries = groups.flatMap(({ subject, rows }) => {
+      return rows.some(hasUnlikeCentres) ? listCentreLatencies(subject.name, rows) : [];
+    });
+    if (entries.length === 0) return [];
+    return [`${title}, by data centre`, ...formatTable(buildCentreTable(entries), width), ""];
+  });
 }

@@ -12,6 +12,7 @@ import {
   ENGINE_CPU,
   ENGINE_MEMORY,
   ERRORS,
+  LOST_UPDATES,
   LOST_WRITES,
   MAPPED_FILES,
   METRICS,
@@ -123,7 +124,7 @@ const COLUMNS: readonly SetColumn[] = [
     format: formatStaleReads,
     isNeeded: (group) => formatStaleReads(group) !== "",
   },
-  defineCountColumn("lost updates", countOverwrittenUpdates),
+  defineLostUpdatesColumn(),
   defineCountColumn("lost writes", LOST_WRITES.read),
   defineSizeColumn("memory", ENGINE_MEMORY, formatMemory),
   {
@@ -181,6 +182,16 @@ function defineCountColumn(title: string, read: (row: Row) => number | undefined
     title,
     format: (group) => (isKnown(group) ? formatCount(count(group)) : "not checked"),
     isNeeded: (group) => count(group) > 0,
+  };
+}
+
+/** A 0 would be reassuring where no write depends on a read, and so none could be lost. */
+function defineLostUpdatesColumn(): SetColumn {
+  const column = defineCountColumn("lost updates", countOverwrittenUpdates);
+  const isMoot = (row: Row) => row.staleness !== undefined && LOST_UPDATES.read(row) === undefined;
+  return {
+    ...column,
+    format: (group, set) => (group.rows.every(isMoot) ? "–" : column.format(group, set)),
   };
 }
 

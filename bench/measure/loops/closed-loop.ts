@@ -308,7 +308,7 @@ export class ClosedLoop implements OperationLoop {
         this.#sleep(client, delayNs, doneNs);
         return false;
       }
-      target.finish(client, operation, outcome, sentNs, sentNs, doneNs);
+      target.finish(client, operation, outcome, sentNs - this.#waitedNs[client]!, sentNs, doneNs);
     }
     this.#quotas[client] = this.#quotas[client]! - 1;
     this.#finished++;

@@ -18,10 +18,12 @@
 import assert from "node:assert/strict";
 import { EngineError, getErrorMessage } from "../../../engines/errors.ts";
 import { sum } from "../../../engines/sum.ts";
+import { UPDATE_WRITE } from "../../../reports/analysis/metrics/latencies.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { Latency, OperationResult } from "../../../reports/model/result.ts";
 import { OPERATION_NAMES, OperationKind } from "../../../workloads/workload.ts";
+import { selectForClient } from "../loops/centres.ts";
 import { OUTCOME_NAMES, Outcome } from "../target.ts";
 import {
   computeOverallLatencies,
@@ -39,7 +41,7 @@ import {
 } from "./series.ts";
 
 /** Measurements other than workload operations. They lie between OperationKind and the steps. */
-export const ExtraMeasurement = { verify: 6, scanPerRecord: 7, expire: 8 } as const;
+export const ExtraMeasurement = { verify: 6, scanPerRecord: 7, expire: 8, updateWrite: 9 } as const;
 export type ExtraMeasurement = (typeof ExtraMeasurement)[keyof typeof ExtraMeasurement];
 
 const NAMES: readonly string[] = [
@@ -47,6 +49,7 @@ const NAMES: readonly string[] = [
   "VERIFY",
   "SCAN-LATENCY-PER-RECORD",
   "EXPIRE",
+  UPDATE_WRITE,
 ];
 
 export interface RecorderOptions {
@@ -95,6 +98,8 @@ export interface Recording {
   readonly latencies?: Histogram | undefined;
   readonly latencyNs: Latency | undefined;
   readonly perOperation: OperationResult[];
+  /** See `Row`. */
+  readonly perCentre?: Record<string, OperationResult[]> | undefined;
   readonly intervals: IntervalPart[];
   readonly warmup: { readonly operations: number; readonly ms: number };
 }
@@ -130,6 +135,8 @@ export class Recorder {
   #succeeded = 0;
   #isWarmingUp: boolean;
   #warmup = { operations: 0, ms: 0 };
+  /** One for each data centre with clients, or none. They never end an interval. */
+  #centres: readonly { readonly name: string; readonly recorder: Recorder }[] = [];
   /** The last recorded error, of any type. */
   lastError: unknown;
 
@@ -209,6 +216,37 @@ export class Recorder {
     series.service.recordCount((doneNs - sentNs) / count, count);
   }
 
+  /** Keeps the operations that `recordInCentre` gets apart, by the data centre of their client. */
+  separateCentres(names: readonly string[]): void {
+    const options = { ...this.#options, status: false, onMeasurement: undefined };
+    this.#centres = names.map((name) => ({ name, recorder: new Recorder(options) }));
+  }
+
+  /** Adds an operation that was just recorded to those of its client's data centre. */
+  recordInCentre(
+    client: number,
+    kind: OperationKind,
+    outcome: Outcome,
+    intendedNs: number,
+    sentNs: number,
+    doneNs: number,
+  ): void {
+    // In closed loop, the latency includes the wait for the thread.
+    const startNs = this.#openLoop ? sentNs : intendedNs;
+    this.#findCentre(client)?.record(kind, outcome, intendedNs, startNs, doneNs);
+  }
+
+  /** Records the write of an update that has first read its record. */
+  recordUpdateWrite(client: number, intendedNs: number, sentNs: number, doneNs: number): void {
+    for (const recorder of [this, this.#findCentre(client)])
+      recorder?.recordExtra(ExtraMeasurement.updateWrite, Outcome.ok, intendedNs, sentNs, doneNs);
+  }
+
+  #findCentre(client: number): Recorder | undefined {
+    if (this.#centres.length === 0) return undefined;
+    return selectForClient(this.#centres, client).recorder;
+  }
+
   /** Counts a read that was checked for staleness. It may be one step of an operation. */
   recordCheckedRead(isStale: boolean): void {
     this.#intervalCheckedReads++;
@@ -243,6 +281,7 @@ export class Recorder {
     this.#failedNs = 0;
     this.#returns.fill(0);
     this.#measuredFromNs = nowNs;
+    for (const { recorder } of this.#centres) recorder.beginMeasurement(nowNs);
     this.#options.onMeasurement?.();
   }
 
@@ -311,6 +350,9 @@ export class Recorder {
     if (this.#isWarmingUp) this.beginMeasurement(nowNs);
     while (this.#rawIntervals.length > 0) this.#encodeOldest();
     const totals = this.#list.computeTotals();
+    const centres = this.#centres.map(({ name, recorder }) => {
+      return [name, recorder.finish(nowNs).perOperation] as const;
+    });
     return {
       elapsedNs: nowNs - this.#measuredFromNs,
       operations: this.#operations,
@@ -321,6 +363,7 @@ export class Recorder {
       latencies: totals.all,
       latencyNs: totals.all?.summary(),
       perOperation: buildOperationResults(this.#names, this.#returns, totals),
+      ...(centres.length > 0 && { perCentre: Object.fromEntries(centres) }),
       intervals: this.#intervals,
       warmup: this.#warmup,
     };

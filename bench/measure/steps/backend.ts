@@ -31,6 +31,8 @@ export interface StepBackend {
 }
 
 export interface StepDriver {
+  /** Whether the clients are in several data centres. Default: false. */
+  readonly hasCentres?: boolean;
   /** Whether the store runs in other processes. */
   readonly isElsewhere: boolean;
   createBackend(client: number): StepBackend;

@@ -43,7 +43,7 @@ export class StepTarget implements Target {
   pending: Promise<unknown> = Promise.resolve();
   fatal: unknown;
   readonly isElsewhere: boolean;
-  readonly finishFromKind = Number.MAX_SAFE_INTEGER;
+  readonly finishFromKind: number;
   readonly storeCalls = createStoreCalls();
   readonly #values = { count: 0, bytes: 0 };
   readonly #workload: StepWorkload;
@@ -55,6 +55,7 @@ export class StepTarget implements Target {
 
   constructor(workload: StepWorkload, options: TargetOptions, driver: StepDriver) {
     this.isElsewhere = driver.isElsewhere;
+    this.finishFromKind = driver.hasCentres ? 0 : Number.MAX_SAFE_INTEGER;
     this.#workload = workload;
     this.#options = options;
     this.#driver = driver;
@@ -99,7 +100,16 @@ export class StepTarget implements Target {
     return this.resume(index, operation);
   }
 
-  finish(): void {}
+  finish(
+    client: number,
+    { kind }: Operation,
+    outcome: Outcome,
+    intendedNs: number,
+    sentNs: number,
+    doneNs: number,
+  ): void {
+    this.#options.recorder.recordInCentre(client, kind, outcome, intendedNs, sentNs, doneNs);
+  }
 
   /** Only the load of a record is retried, and only after an error of the store (I3). */
   retryDelayNs(index: number, operation: Operation): number {

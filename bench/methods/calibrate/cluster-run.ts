@@ -26,20 +26,32 @@ export interface ClusterLoad {
   readonly clients: number;
   /** The rate of Poisson arrivals. Default: a closed loop. */
   readonly ratePerSec?: number;
-  /** Default: three nodes with the settings of `quorum`. */
+  /** Default: `os`, because a calibration times syncs separately. */
+  readonly durability?: PlannedRun["durability"];
+  /** Default: three nodes that do the least work, with `lww` and without read repair. */
   readonly cluster?: Partial<MeasuredCluster>;
 }
 
 const THREE_NODES = { [DEFAULT_CENTRE]: 3 };
 
 export function planClusterRun(
-  { engine, r, w, workload, valueBytes, clients, ratePerSec, cluster }: ClusterLoad,
+  {
+    engine,
+    r,
+    w,
+    workload,
+    valueBytes,
+    clients,
+    ratePerSec,
+    cluster,
+    durability = "os",
+  }: ClusterLoad,
   seconds: number,
 ): PlannedRun {
   const sizes = { records: 1000, operations: 0, warmupOperations: 0, seconds, valueBytes };
   return {
     ...{ index: 0, repeat: 1, seed: 1, target: "processes", engine, engineSettings: {} },
-    ...{ durability: "os", cacheBytes: 96 * 2 ** 20, faults: [], clients },
+    ...{ durability, cacheBytes: 96 * 2 ** 20, faults: [], clients },
     offer:
       ratePerSec === undefined
         ? { kind: "closed" }

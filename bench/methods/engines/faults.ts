@@ -15,6 +15,7 @@ import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
 import { getFixtureOptions } from "../../fault-suite/store-fixture.ts";
 import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
 import { probeEngine } from "../../measure/store.ts";
+import { ENGINE_DURABILITY } from "../../spec/default-durability.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import {
   formatVariant,
@@ -50,7 +51,11 @@ interface FaultPlan {
 /** Throws UsageError. */
 export function planFaults(given: Spec): FaultPlan {
   const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(withEngineGroups(given));
-  const { durability, workload, seed } = ENGINES_FIELDS.readSettings(spec, {
+  const {
+    durability = [ENGINE_DURABILITY],
+    workload,
+    seed,
+  } = ENGINES_FIELDS.readSettings(spec, {
     workload: { name: FAULTS },
   });
   const { time = [] } = workload[0]!;

@@ -9,6 +9,7 @@ import { OperationKind } from "../../../workloads/workload.ts";
 import { parseClusters, readClusterSettings } from "../../plan/parse-clusters.ts";
 import { findTimingProblem } from "../../plan/trace-timing.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
+import { listDurabilities } from "../../spec/default-durability.ts";
 import { parseSettingLists, parseVariants } from "../../spec/engine-list.ts";
 import { DB_BENCH } from "../../spec/external-stores.ts";
 import {
@@ -21,6 +22,7 @@ import {
 } from "../../spec/fields.ts";
 import { parseBytes, parseRate } from "../../spec/numbers.ts";
 import type { CommandSettings } from "../../spec/table.ts";
+import { DATA_FIELD, TRAFFIC_FIELDS } from "../../spec/traffic-fields.ts";
 import { readModelSize, TraceCache } from "../../system/input/trace-source.ts";
 import { isWorkloadFile } from "../../system/input/workload-file.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
@@ -60,6 +62,8 @@ export const SUITE_FIELDS: readonly Field[] = [
 ];
 
 export const DETAIL_FIELDS: readonly Field[] = [
+  ...TRAFFIC_FIELDS,
+  DATA_FIELD,
   { flag: "--latency <on|off>", text: "off measures throughput only", default: "on" },
   {
     flag: "--setting <engine.name=value>",
@@ -221,7 +225,7 @@ export function parseSuiteRequest(given: Spec): SuiteRequest {
     throw new UsageError("a workload file supports only one load generator; remove --cores");
   }
   // The cluster settings must be valid for every durability level.
-  for (const level of part.durability) parseClusters(spec, level);
+  for (const level of listDurabilities(part, "process")) parseClusters(spec, level);
   const { cluster, keyspace, consistency } = readClusterSettings(spec);
   const clusters = spec.nodes === undefined ? undefined : { cluster, keyspace, consistency };
   const traces = new TraceCache();

@@ -1,11 +1,15 @@
-// Rewrites `engines --workload` to the fields that select benchmarks: `suite`, `benchmarks`,
-// `trace` and `property`. A result therefore records the content of a YCSB file, not its path.
+// Rewrites `engines --workload`, and the flags of the traffic, to the fields that select
+// benchmarks: `suite`, `benchmarks`, `trace` and `property`. A result therefore records the
+// content of a YCSB file, not its path.
 
 import { AGEING, findAgeingPhase } from "../../../workloads/ageing/phases.ts";
 import { CORE_NAME_PREFIX } from "../../../workloads/catalogue.ts";
+import { toLevelFlags } from "../../spec/cluster-fields.ts";
 import type { Spec } from "../../spec/fields.ts";
+import { expandData, expandTraffic, explainBareOnes } from "../../spec/traffic-fields.ts";
 import {
   checkDistinctNames,
+  mergeLevels,
   mergeSizes,
   parseWorkloadFlag,
   type WorkloadSource,
@@ -13,8 +17,18 @@ import {
 import { parseList, UsageError, type WarningSink } from "../../system/usage.ts";
 import { dbBenchSuite, SUITES } from "./suites.ts";
 
-/** Returns a spec without `workload`. Throws UsageError. */
-export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSink): Spec {
+/** Returns a spec without `workload` and the flags of the traffic. Throws UsageError. */
+export function expandWorkloadFlag(given: Spec, sink: WarningSink): Spec {
+  const mixed = expandTraffic(given, ["workload", "benchmarks", "trace", "suite"]);
+  for (const line of explainBareOnes(given)) sink.warn(line);
+  const spec = selectBenchmarks(mixed, sink);
+  if (spec.data !== undefined && spec.trace !== undefined)
+    throw new UsageError("the trace defines the records; remove --data");
+  const suite = SUITES.find(({ name }) => name === spec.suite) ?? dbBenchSuite;
+  return expandData(spec, String(suite.defaultValueBytes));
+}
+
+function selectBenchmarks({ workload, ...spec }: Spec, sink: WarningSink): Spec {
   if (workload === undefined) return spec;
   const older = ["benchmarks", "trace"].find((name) => name in spec);
   if (older !== undefined) {
@@ -35,7 +49,8 @@ export function expandWorkloadFlag({ workload, ...spec }: Spec, sink: WarningSin
   const suite = spec.suite ?? findSuite(sources, spec);
   const trace = sources.find((source) => source.trace !== undefined)?.trace;
   return {
-    ...mergeSizes(sources, spec),
+    ...mergeSizes(sources, { ...spec, ...(spec.data && { records: spec.data }) }),
+    ...toLevelFlags(mergeLevels(sources), spec, sink),
     ...spec,
     ...(suite !== undefined && { suite }),
     benchmarks: sources.map(({ name }) => name).join(","),

@@ -9,6 +9,7 @@ import {
   type Group,
   listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
+import { readInSlowestCentre } from "../../../reports/analysis/metrics/centres.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
 import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
 import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
@@ -377,7 +378,7 @@ function hasLaterDefinition(own: MetricDefinition, other: MetricDefinition): boo
   return other.isSliced === true && !own.isSliced;
 }
 
-const CHECKED_METRICS: readonly string[] = ["lostWrites", "staleReads"];
+const CHECKED_METRICS: readonly string[] = ["lostWrites", "lostUpdates", "staleReads"];
 
 function explainUnchecked(row: Row): string | undefined {
   const [unchecked] = listNotesOfKind([row], "unchecked");
@@ -417,7 +418,7 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     // The other runs of a store that did wrong work may only have escaped the sample.
     const usable = wrongWork ? [] : rows.filter((row) => !findExclusion(row, metric));
     const measured = usable.filter((row) => Number.isFinite(metric.read(row)));
-    const values = measured.map((row) => metric.read(row)!);
+    const values = measured.map((row) => readInSlowestCentre(row, metric)!);
     const floors = measured.map((row, run) => computeFloor(row, metric, values[run]!));
     const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
     const driverShare = findDriverShare(measured, metric);

@@ -1,32 +1,30 @@
 // Recommends the cheapest quorum setting that meets the user's requirements. A "loss" is a failure
 // of replicas or of entire data centres.
 
-import { P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { getModelError } from "../../../reports/analysis/metrics/model-error.ts";
 import { computeWeightedLatencyNs, isNearTie } from "../../../reports/analysis/quorum/latency.ts";
-import type { Interval } from "../../../reports/analysis/statistics/compare.ts";
 import type { AdvisedQuorum, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
-import {
-  allowForObstacle,
-  decideLimit,
-  findRunObstacle,
-  type LimitOutcome,
-} from "../../limits/evaluate.ts";
 import type { Losses } from "../../stores/cluster/measured-cluster.ts";
+import {
+  decideUpperLimit,
+  findLatencyShortfalls,
+  getP99LimitNs,
+  type LatencyLimits,
+  type LatencyShortfall,
+} from "./latency-limits.ts";
+import { findUpdateShortfalls, type UpdateLimit, type UpdateShortfall } from "./lost-updates.ts";
 import type { Guarantees } from "./summary.ts";
 
 /** Requirements for a quorum; absent ones are not checked. */
-export interface QuorumRequirements {
-  /** The limit for the p99 of both reads and writes. The next two fields limit only one of them. */
-  readonly p99Ns?: number;
-  readonly readP99Ns?: number;
-  readonly writeP99Ns?: number;
+export interface QuorumRequirements extends LatencyLimits, UpdateLimit {
   /**
    * The largest allowed fraction of stale reads, 0 to 1. It also applies during any loss that must
    * be survived.
    */
   readonly staleness?: number;
+  /** Whether the user has not asked for `staleness`, and so also wants to see what it costs. */
+  readonly isStalenessImplied?: boolean;
   /** The number of replicas that can be lost while requests must still succeed. */
   readonly surviveNodes?: number;
   /**
@@ -71,16 +69,8 @@ type RequestKind = "reads" | "writes" | "requests";
 export type Shortfall =
   /** The engine failed a check. Only a setting with which it did so has the `reason`. */
   | { readonly kind: "check"; readonly reason?: string | undefined }
-  | {
-      readonly kind: "p99";
-      readonly of: "reads" | "writes" | "steps";
-      readonly ns: number;
-      readonly atMost?: number;
-      /** Why the limit is undecided whatever `atMost` is. */
-      readonly obstacle?: string | undefined;
-      /** The nodes or data centres that were down during the measurement. */
-      readonly without?: readonly string[];
-    }
+  | LatencyShortfall
+  | UpdateShortfall
   /** Without `failedRequests`, the cluster did not keep up with a fixed rate. */
   | {
       readonly kind: "overloaded";
@@ -135,20 +125,21 @@ export function isUndecided(
   return shortfalls.every((shortfall) => {
     if (shortfall.kind === "overloaded") return shortfall.isUncertain === true;
     // No finite number of reads can prove that reads are never stale.
-    const canDecide =
-      shortfall.kind === "p99" || (shortfall.kind === "staleness" && staleness !== 0);
-    return canDecide && shortfall.atMost !== undefined;
+    if (shortfall.kind === "staleness" && staleness === 0) return false;
+    return "atMost" in shortfall && shortfall.atMost !== undefined;
   });
 }
 
 /** A requirement that the user could give up as a whole, which a check is not. */
-export type RequirementKind = "p99" | "rate" | "staleness" | "survival" | "durability";
+export type RequirementKind =
+  "p99" | "rate" | "staleness" | "lost updates" | "survival" | "durability";
 
 const KIND_BY_SHORTFALL: Readonly<Record<Shortfall["kind"], RequirementKind | undefined>> = {
   check: undefined,
   p99: "p99",
   overloaded: "rate",
   staleness: "staleness",
+  lostUpdates: "lost updates",
   survive: "survival",
   surviveCentres: "survival",
   durable: "durability",
@@ -175,14 +166,17 @@ export function recommendQuorum(
   const sumShortfalls = ({ shortfalls }: CheckedQuorum) => {
     return shortfalls.reduce((sum, shortfall) => sum + scoreShortfall(shortfall, requirements), 0);
   };
-  const countSpareNodes = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
+  // Where only the policy fails, the fastest setting shows what that policy costs.
+  const countSpareNodes = ({ row, shortfalls }: CheckedQuorum) => {
+    return shortfalls.every(({ kind }) => kind === "lostUpdates") ? 0 : (row.survives?.nodes ?? 0);
+  };
   const [closest] = checked.toSorted((a, b) => {
     return (
       Number(isUndecided(b, requirements)) - Number(isUndecided(a, requirements)) ||
       listMissed(a).length - listMissed(b).length ||
       sumShortfalls(a) - sumShortfalls(b) ||
       (a.row.staleReadFraction ?? 0) - (b.row.staleReadFraction ?? 0) ||
-      countSpareNodes(b.row) - countSpareNodes(a.row) ||
+      countSpareNodes(b) - countSpareNodes(a) ||
       compareByCost(a.row, b.row)
     );
   });
@@ -288,21 +282,6 @@ function compareByCost(a: QuorumRow, b: QuorumRow): number {
 }
 
 /**
- * Returns the p99 limit for reads or writes: the lower of the specific and the general limit, or
- * infinity if neither is set.
- */
-export function getP99LimitNs(
-  side: "reads" | "writes" | "steps",
-  requirements: QuorumRequirements,
-): number {
-  const specificNs = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
-  return Math.min(
-    specificNs ?? Number.POSITIVE_INFINITY,
-    requirements.p99Ns ?? Number.POSITIVE_INFINITY,
-  );
-}
-
-/**
  * Scores how far a requirement is missed, so that different shortfalls can be added up. The score
  * is based on the ratio to the requirement, and is from 0 to 1 for each of reads and writes. If
  * stale reads were seen only during a loss, or are only possible, the score is the amount by which
@@ -316,6 +295,7 @@ function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements):
     case "overloaded":
       return 2;
     case "durable":
+    case "lostUpdates":
       return 1;
     case "p99":
       if (shortfall.obstacle !== undefined) return 0;
@@ -349,6 +329,7 @@ function findShortfalls(setting: QuorumRow, requirements: QuorumRequirements): S
     }),
     ...findComputedShortfalls(row, requirements),
     ...findStalenessShortfalls(row, requirements),
+    ...findUpdateShortfalls(row, requirements),
   ];
 }
 
@@ -365,22 +346,6 @@ export function findComputedShortfalls(
   ];
 }
 
-/** Whether the row would miss a p99 limit if the simulation were too fast by its usual error. */
-export function isWithinErrorOfLimit(row: QuorumRow, requirements: QuorumRequirements): boolean {
-  const error = row.costProfile && getModelError(row.costProfile).p99;
-  if (error === undefined) return false;
-  return [row, ...(row.duringLoss ?? [])].some((speed) => {
-    return listSides(row, speed).some(([side, { p99 }]) => {
-      return p99 * (1 + error) > getP99LimitNs(side, requirements);
-    });
-  });
-}
-
-function listSides({ hasSteps }: QuorumRow, { readLatencyNs, writeLatencyNs }: QuorumSpeed) {
-  if (hasSteps) return [["steps", writeLatencyNs] as const];
-  return [["reads", readLatencyNs] as const, ["writes", writeLatencyNs] as const];
-}
-
 /** The latencies of an overloaded run are not checked, since they describe no steady state. */
 function findSpeedShortfalls(
   row: QuorumRow,
@@ -392,28 +357,7 @@ function findSpeedShortfalls(
   const overload = { kind: "overloaded", opsPerSec, ...(backlog && { backlog }) } as const;
   if (speed.isOverloadUncertain) return [{ ...overload, isUncertain: true }];
   if (overloaded) return [overload];
-  return listSides(row, speed).flatMap(([side, latencyNs]) => {
-    return findLatencyShortfalls(side, latencyNs, getP99LimitNs(side, requirements));
-  });
-}
-
-function findLatencyShortfalls(
-  of: "reads" | "writes" | "steps",
-  { p99: ns, p99Interval = [ns, ns], count }: QuorumRow["readLatencyNs"],
-  limitNs: number,
-): Shortfall[] {
-  if (limitNs === Number.POSITIVE_INFINITY || count === 0) return [];
-  const obstacle = findRunObstacle(P99, { operations: count });
-  const outcome = decideUpperLimit(limitNs, allowForObstacle(p99Interval, obstacle));
-  if (outcome === "met") return [];
-  return [
-    { kind: "p99", of, ns, ...(outcome === "undecided" && { atMost: p99Interval[1], obstacle }) },
-  ];
-}
-
-/** The flags of `quorum` give the largest value that is allowed. */
-function decideUpperLimit(value: number, interval: Interval): LimitOutcome {
-  return decideLimit({ side: "below", value, isStrict: false }, interval);
+  return findLatencyShortfalls(row, speed, requirements);
 }
 
 function findSurvivalShortfalls(
@@ -443,7 +387,7 @@ function findSurvivalShortfalls(
 }
 
 function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
-  if (staleness === undefined) return [];
+  if (staleness === undefined || staleness === 1) return [];
   const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
   const { staleReadFraction } = row;
   if (staleReadFraction === null) {

@@ -10,6 +10,7 @@ import type { Session } from "../../run/benchmark.ts";
 import { findDefaultCosts } from "../../run/journal/resume.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
+import { isSimulated } from "../../targets.ts";
 
 /** A shared machine varies by this factor from one probe to the next. */
 const SAME_SPEED_FACTOR = 1.5;
@@ -62,10 +63,21 @@ function findProfileError(costs: string | undefined, engine: string): UsageError
   }
 }
 
-/** Replaces the default of `costs` if the command repeats a result without costs. */
-export function withDefaultCosts(spec: Spec, session: Session): Spec {
-  const costs = (spec.target ?? "sim") === "sim" ? findDefaultCosts(session) : undefined;
-  return costs === undefined ? spec : { costs, ...spec };
+/**
+ * A result records the defaults of its release, apart from these, which it had no need to. With
+ * them, the command that repeats it measures the same cluster.
+ */
+export function withFormerDefaults(spec: Spec, session: Session): Spec {
+  const { target = "sim", dc, durability } = spec;
+  if (session.earlier === undefined || String(target).includes(":")) return spec;
+  const costs = isSimulated(String(target)) ? findDefaultCosts(session) : undefined;
+  return {
+    ...(costs && { costs }),
+    ...(durability === undefined && { durability: "os" }),
+    ...(dc !== undefined && { wan: "0" }),
+    repair: "off",
+    ...spec,
+  };
 }
 
 /**

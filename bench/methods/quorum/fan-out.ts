@@ -12,8 +12,9 @@ import { formatNanoseconds, formatSharePercent } from "../../../reports/format.t
 import type { FanOutComparison, QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import { isSimulated } from "../../targets.ts";
 import { listShortfalls } from "./advice.ts";
-import { describeP99s, describeShortfalls, formatQuorumName } from "./answer/answer.ts";
+import { describeP99s, formatQuorumName } from "./answer/answer.ts";
 import { explainHowToSet } from "./answer/read-mode.ts";
+import { describeShortfalls } from "./answer/shortfalls.ts";
 import type { Question } from "./questions.ts";
 import { estimateMedian, nameError } from "./single-run.ts";
 
@@ -28,8 +29,7 @@ export interface FanOutRuns extends Pick<FanOutComparison, "all" | "r"> {
 export function considersFanOut({ run, cluster, requirements }: Question): boolean {
   // Without CPU costs, a message to a further replica delays nothing.
   const isFree = isSimulated(run) && cluster.costs === undefined;
-  const isSurveyMode = cluster.fanOut === "all" && cluster.repair === "off";
-  return isSurveyMode && !isFree && Object.keys(requirements).length > 0;
+  return cluster.fanOut === "all" && !isFree && Object.keys(requirements).length > 0;
 }
 
 /** Performs step 4. */

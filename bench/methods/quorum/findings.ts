@@ -2,11 +2,13 @@
 // combination of the settings that the user listed (questions.ts), and its survey is the set of
 // runs that measure its quorums (survey.ts).
 
+import { joinWithConjunction } from "../../../reports/format.ts";
 import type { FanOutComparison } from "../../../reports/model/commands/quorum.ts";
+import type { Row } from "../../../reports/model/result.ts";
 import { explainWithheldVerdict } from "../../../reports/text/left-out-text.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
-import { isAttached } from "../../targets.ts";
+import { isAttached, isSimulated } from "../../targets.ts";
 import { type QuorumAdvice, recommendQuorum, rejectAllQuorums } from "./advice.ts";
 import { composeAnswer, formatQuorumName, listWarnings } from "./answer/answer.ts";
 import { compareFanOuts } from "./fan-out.ts";
@@ -57,13 +59,30 @@ export function collectFindings(
     return { ...findings, advice: none, answer: { text, about, others: [] }, isWithheld: true };
   }
   const surveyMode = survey.getReadMode();
+  const conditions = { ...cluster, repeats, surveyMode };
   const answer =
     advice && hasRequirements(question)
-      ? composeAnswer(advice, requirements, { ...cluster, repeats, surveyMode }, warnings, leftOut)
+      ? composeAnswer(advice, requirements, conditions, warnings, leftOut)
       : undefined;
   const fanOut = answer && survey.fanOuts && compareFanOuts(survey.fanOuts, question);
   const complete = { ...findings, advice, answer, fanOut, isWithheld: false };
   return { ...complete, answer: addFanOut(complete) };
+}
+
+/** Names the engines, the conflict policies and the durability that were measured. */
+export function describeCluster(all: readonly Findings[]): string {
+  const join = (read: (question: Question, row: Row | undefined) => string) => {
+    const texts = all.map(({ question, survey }) => read(question, survey.listRuns()[0]?.row));
+    return joinWithConjunction([...new Set(texts)], "or");
+  };
+  const { run } = all[0]!.question;
+  // A running cluster has its own settings, which only the rows know.
+  const parts = [
+    isAttached(run) ? "running nodes" : join(nameEngine),
+    `conflicts ${join(({ cluster }, row) => (row?.cluster ?? cluster).conflicts)}`,
+    `durability ${join((question, row) => (row ?? question.run).durability)}`,
+  ];
+  return `${isSimulated(run) ? "Simulated cluster" : "Cluster"}: ${parts.join(", ")}.`;
 }
 
 /** Whether fan-out `r` is clearly better, and not already part of the recommendation. */

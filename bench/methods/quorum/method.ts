@@ -6,7 +6,8 @@
 //     cluster (run/rounds/).
 //  3. Each question is answered as soon as its survey has ended. An engine that fails a check loses
 //     all its recommendations, including earlier ones.
-//  4. Questions that differ only in the engine and the nodes get one common answer (sizing.ts).
+//  4. Questions that differ only in the engine, the conflict policy and the nodes get one common
+//     answer (sizing.ts).
 //
 // A survey chooses its next runs only from the rows measured so far. After an interruption it
 // therefore plans the same runs again, and finds the finished ones in the journal.
@@ -33,6 +34,7 @@ import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { isCassandraAddress } from "../../spec/store-addresses.ts";
+import { explainBareOnes, findTrafficFlag } from "../../spec/traffic-fields.ts";
 import { omitFileSizes } from "../../spec/workload-source.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
@@ -41,10 +43,11 @@ import { describeSharedCores } from "./answer/confirm.ts";
 import { createDocument } from "./answer/document.ts";
 import { summarizeAnswers } from "./answer/result.ts";
 import { decideSizing, limitToThisMachine, needsSizing, type Sizing } from "./answer/sizing.ts";
-import { reportMachineSpeed, withDefaultCosts } from "./costs.ts";
+import { reportMachineSpeed, withFormerDefaults } from "./costs.ts";
 import { collectFindings, type Findings, rejectFailedEngine } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { countNodes, getSharedFactors, parseQuestions, type Question } from "./questions.ts";
+import { isShortened } from "./rate.ts";
 import { surveyQuestion } from "./search/search.ts";
 import { QuorumSurvey } from "./search/survey.ts";
 import { completeSpec, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
@@ -78,7 +81,7 @@ export async function prepareQuorum(
   { dir, outputFlags, source, inspectCassandra }: QuorumOptions,
   session: Session,
 ): Promise<Benchmark<QuorumDetails>> {
-  spec = withDefaultCosts(withEngineGroups(spec, "engine"), session);
+  spec = withFormerDefaults(withEngineGroups(spec, "engine"), session);
   const given = completeSpec(spec);
   const databases = isCassandraAddress(given.target) ? await loadDatabases() : undefined;
   const inspect = databases && (inspectCassandra ?? databases.inspectCassandra);
@@ -177,12 +180,20 @@ function recordSpec(spec: Spec, questions: readonly Question[]) {
     targets: [target],
     derived: {
       ...omitFileSizes(questions.map(({ source }) => source)),
-      // Its default is not recorded, because a journal resumes only with an equal spec.
-      durability: undefined,
+      ...(findTrafficFlag(spec) !== undefined && { workload: "mix" }),
+      ...(spec.data && { records: undefined }),
+      ...(isAttached(target) && { durability: undefined }),
       // Only simulated runs have a latency model.
       ...(!isSimulated(target) && { latency: undefined }),
-      ...(isDatabase(target) && { engine: undefined, n: undefined, conflicts: undefined }),
-      ...(spec.time && { operations: undefined }),
+      ...(isDatabase(target) && {
+        engine: undefined,
+        n: undefined,
+        conflicts: undefined,
+        repair: undefined,
+      }),
+      ...((spec.time || questions.some(({ run }) => isShortened(run))) && {
+        operations: undefined,
+      }),
       ...(spec.rate && { clients: undefined, operations: undefined, records: undefined }),
     },
   });
@@ -194,7 +205,7 @@ function identifyTraces(runs: readonly PlannedRun[]) {
   return traces.length === 0 ? {} : { traces };
 }
 
-/** Returns the findings in groups that differ only in their engine and their number of nodes. */
+/** Returns the findings in groups that differ only in their engine, policy and nodes. */
 async function answerQuestions(
   planned: readonly PlannedQuestion[],
   scheduler: Scheduler,
@@ -221,12 +232,15 @@ async function answerQuestion(
   signal: AbortSignal,
   measure: (sweep: Sweep) => Promise<SweepOutcome>,
 ): Promise<Findings> {
+  // No level makes a policy keep all updates, so it is useless to search for one.
+  const { lostUpdates, ...others } = question.requirements;
+  const searched = lostUpdates === 0 ? { ...question, requirements: others } : question;
   const survey = new QuorumSurvey({
-    ...question,
+    ...searched,
     sweep: (runs) => measure({ ...sweep, runs }),
     signal,
   });
-  const hasSkipped = await surveyQuestion(survey, question);
+  const hasSkipped = await surveyQuestion(survey, searched);
   return collectFindings(question, survey, hasSkipped ? [] : leftOut);
 }
 
@@ -234,11 +248,16 @@ function findFailure(answers: readonly Findings[]): unknown {
   return answers.find(({ survey }) => survey.failure !== undefined)?.survey.failure;
 }
 
-function listWarnings({ staleness, target }: QuorumValues, questions: readonly Question[]) {
+function listWarnings(values: QuorumValues, questions: readonly Question[]) {
+  const { staleness, target } = values;
   const shared = describeSharedCores(Math.max(...questions.map(countNodes)));
   const hasSettings = questions.some(({ run }) => Object.keys(run.engineSettings).length > 0);
   return new Set([
     ...questions.flatMap(({ source }) => source.warnings),
+    ...questions.flatMap((question) => explainBareOnes(question.values)),
+    ...(questions.some(({ source }) => source.levels?.read ?? source.levels?.write) && !values.level
+      ? ["the workload's file sets consistency levels; --level measures others"]
+      : []),
     ...(isSimulated(target) && hasSettings
       ? ["simulated CPU times ignore an engine's settings; to compare them, use --target processes"]
       : []),

@@ -10,17 +10,27 @@
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Level } from "../../../cluster/replication/consistency.ts";
 import {
-  type ByCentre,
   computeQuorumNeedInCentre,
   countAwaitedReplicas,
   countDurableLosses,
   countTolerableLosses,
+  listClientCentres,
   type MeasuredCluster,
+  type Placement,
+  sumCentreCounts,
 } from "../../stores/cluster/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
 /** The consistency settings for reads and for writes. */
 export type Quorum = Pick<MeasuredCluster, "read" | "write">;
+
+/** The consistency levels that the user gave, weakest first. An absent list means all levels. */
+export interface GivenLevels {
+  readonly reads?: readonly Level[] | undefined;
+  readonly writes?: readonly Level[] | undefined;
+  /** Whether reads and writes always have the same level, so that the two lists are equal. */
+  readonly isTied?: true;
+}
 
 /**
  * Consistency levels, weakest first. Each local level is followed by its non-local substitutes,
@@ -45,14 +55,23 @@ export function sortLevels(levels: readonly Level[]): Level[] {
  * Lists the levels at which requests still succeed after the required losses (failures of replicas
  * or data centres that the user wants to survive), weakest first.
  */
-export function listSurvivingLevels(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
+export function listSurvivingLevels(
+  placement: Placement,
+  requirements: QuorumRequirements,
+): Level[] {
   const survives = (level: Level): boolean => {
-    if (explainImpossibleLevel(replicas, level, "read") !== undefined) return false;
-    return toleratesLosses(countTolerableLosses(replicas, { level }), requirements);
+    if (explainImpossibleLevel(placement, level, "read") !== undefined) return false;
+    return toleratesLosses(countTolerableLosses(placement, { level }), requirements);
   };
-  return LEVEL_TIERS.flatMap(([level, ...substitutes]) => {
-    return survives(level) ? [level] : substitutes.filter(survives);
-  });
+  if (Object.keys(placement.replicas).length > 1) {
+    return LEVEL_TIERS.flatMap(([level, ...substitutes]) => {
+      return survives(level) ? [level] : substitutes.filter(survives);
+    });
+  }
+  // With one data centre, the other levels are only other names for these.
+  const plain = (["ONE", "QUORUM", "ALL"] as const).filter(survives);
+  const byNeed = Map.groupBy(plain, (level) => identifyLevel(placement, level));
+  return [...byNeed.values()].map(([first]) => first!);
 }
 
 /**
@@ -63,28 +82,28 @@ export function listSurvivingLevels(replicas: ByCentre, requirements: QuorumRequ
  * @param candidates sorted weakest first; the default is all levels
  */
 export function listDurableLevels(
-  replicas: ByCentre,
+  placement: Placement,
   required: QuorumRequirements,
   candidates: readonly Level[] = LEVEL_TIERS.flat(),
 ): Level[] {
   const durable = candidates.filter((level) => {
-    if (explainImpossibleLevel(replicas, level, "write") !== undefined) return false;
-    return toleratesLosses(countDurableLosses(replicas, { level }), required);
+    if (explainImpossibleLevel(placement, level, "write") !== undefined) return false;
+    return toleratesLosses(countDurableLosses(placement, { level }), required);
   });
   // With one data centre, a local level is only another name for a level without that prefix.
-  if (Object.keys(replicas).length === 1)
+  if (Object.keys(placement.replicas).length === 1)
     durable.sort((a, b) => Number(a.startsWith("LOCAL_")) - Number(b.startsWith("LOCAL_")));
   const available = durable.filter((level) => {
-    return toleratesLosses(countTolerableLosses(replicas, { level }, "write"), required);
+    return toleratesLosses(countTolerableLosses(placement, { level }, "write"), required);
   });
-  const countCopies = (level: Level) => countAwaitedReplicas(replicas, { level }, "write");
+  const countCopies = (level: Level) => countAwaitedReplicas(placement, { level }, "write");
   const byCopies = Map.groupBy(available.length > 0 ? available : durable, countCopies);
   return [...byCopies].sort(([a], [b]) => a - b).map(([, levels]) => levels[0]!);
 }
 
 /** Explains why there are too few replicas for the level. Returns undefined if there are enough. */
 export function explainImpossibleLevel(
-  replicas: ByCentre,
+  { replicas }: Placement,
   level: Level,
   operation: "read" | "write",
 ): string | undefined {
@@ -96,6 +115,18 @@ export function explainImpossibleLevel(
     if (error instanceof ClusterError) return error.message;
     throw error;
   }
+}
+
+/** Returns a text that is equal for two levels that wait for the same replicas. */
+export function identifyLevel(placement: Placement, level: Level): string {
+  const { replicas } = placement;
+  const hasOneCentre = Object.keys(replicas).length === 1;
+  const needs = listClientCentres(placement).map((dc) => {
+    const { nodes, perDc } = computeQuorumNeedInCentre(replicas, dc, { level }, "read");
+    const count = perDc.reduce((sum, each) => sum + each.nodes, nodes);
+    return hasOneCentre || count === sumCentreCounts(replicas) ? count : [nodes, perDc];
+  });
+  return JSON.stringify(needs);
 }
 
 /**

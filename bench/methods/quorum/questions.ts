@@ -1,9 +1,9 @@
 // Expands the spec of `quorum` into questions. A question is one combination of the values that the
 // spec lists, for which the command finds the best quorum.
 
-import type { ConflictMode } from "../../../cluster/keyspace.ts";
+import { CONFLICT_MODES } from "../../../cluster/keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../../../cluster/node-defaults.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
-import { formatCountWithNoun } from "../../../reports/format.ts";
 import { redactPasswords } from "../../../reports/redaction/commands.ts";
 import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import { deduplicateRuns, type Factors } from "../../plan/factors.ts";
@@ -16,43 +16,40 @@ import {
   splitEngineName,
 } from "../../spec/engine-list.ts";
 import { loadLatencyModel } from "../../spec/latency-model.ts";
-import {
-  parseCount,
-  parseDataCentres,
-  parseDuration,
-  parseNumber,
-  parseTimeIn,
-  parseValues,
-} from "../../spec/numbers.ts";
+import { parseCount, parseDataCentres, parseValues } from "../../spec/numbers.ts";
 import { isCassandraAddress } from "../../spec/store-addresses.ts";
+import {
+  type Distances,
+  findClientCentreProblem,
+  findPairProblem,
+  parseWanFlag,
+  toWan,
+} from "../../spec/topology.ts";
+import { isTrafficList } from "../../spec/traffic-fields.ts";
 import { findWorkloadKind, type WorkloadSource } from "../../spec/workload-source.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
-import { type MeasuredCluster, sumCentreCounts } from "../../stores/cluster/measured-cluster.ts";
+import {
+  createMeasuredKeyspace,
+  type MeasuredCluster,
+  sumCentreCounts,
+  toClientCentres,
+} from "../../stores/cluster/measured-cluster.ts";
 import { TraceCache } from "../../system/input/trace-source.ts";
 import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
-import { isSimulated } from "../../targets.ts";
+import { hasSeparateNodes, isAttached, isSimulated } from "../../targets.ts";
 import type { QuorumRequirements } from "./advice.ts";
 import { assignCosts } from "./costs.ts";
-import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
+import { explainImpossibleLevel, type GivenLevels, type Quorum, sortLevels } from "./pairs.ts";
+import { parseLimits, parseRequirements } from "./requirements.ts";
 import { OWN_CLUSTERS, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { CONSENSUS_LEVEL } from "./summary.ts";
 import { planWorkload } from "./workload.ts";
 
 const REPLICAS_MAX = 9;
 const REPEATS_MAX = 100;
 /** At the default sizes, this many combinations take hours. */
 const COMBINATIONS_MAX = 256;
-/** The range of `cluster.wan` in an experiment file, in milliseconds. */
-const WAN_RANGE = { min: 0, max: 60_000 };
-const CONFLICTS: readonly ConflictMode[] = ["lww", "dvv", "vector-clock"];
 const ADDRESS = /^[^\s/,]+:\d+$/;
-
-/** The consistency levels that the user gave, weakest first. An absent list means all levels. */
-export interface GivenLevels {
-  readonly reads?: readonly Level[] | undefined;
-  readonly writes?: readonly Level[] | undefined;
-  /** Whether reads and writes always have the same level, so that the two lists are equal. */
-  readonly isTied?: true;
-}
 
 /** One combination of field values, for which the quorums are measured and compared. */
 export interface Question {
@@ -92,6 +89,7 @@ export async function parseQuestions(
     : undefined;
   const names = new Set(parseList("--workload", values.workload));
   const hasFiles = names.size > 1 && [...names].some((name) => findWorkloadKind(name) !== "name");
+  const hasPolicies = findLists(values).includes("conflicts");
   const parsing = combinations.map(async ({ flags }) => {
     const { engine } = parseUnlabelledVariant(flags.engine);
     const values = { ...flags, ...(costs && { costs: costs.get(engine)! }) };
@@ -99,8 +97,12 @@ export async function parseQuestions(
     const planRun = (quorum: Quorum) => redirect(markVersion(planned.planRun(quorum), engines));
     const run = planRun(R1_W1);
     const cluster = run.cluster!;
-    const levels = parseLevels(values, cluster);
-    const requirements = parseRequirements(values, cluster);
+    // Rejects a policy that needs a stronger durability.
+    if (!isAttached(run)) createMeasuredKeyspace("data", cluster, run.durability);
+    const given = parseLevels(withFileLevels(values, planned.source), cluster);
+    const isConsensus = cluster.conflicts === "linearizable";
+    const levels = isConsensus ? getConsensusLevels(given, hasPolicies) : given;
+    const requirements = parseRequirements(values, { ...planned, cluster, levels, hasPolicies });
     // The name of a file stands for all the settings that come from it.
     const alias = hasFiles && { "workload.as": values.workload };
     const combination = { ...planned.combination, ...alias };
@@ -120,7 +122,7 @@ export async function parseQuestions(
 
 /** Returns the factors that the questions of one answer share (sizing.ts). */
 export function getSharedFactors({ factors }: Question): Factors {
-  const { engine: _, nodes: __, ...shared } = factors;
+  const { engine: _, nodes: __, conflicts: ___, ...shared } = factors;
   return shared;
 }
 
@@ -156,9 +158,8 @@ const LIST_FIELDS: ReadonlySet<string> = new Set(["n", "workload", "engine", "co
 function isList(name: string, text: string): boolean {
   // A file name may contain a comma.
   const isModelList = () => parseList("--latency", text).every((model) => MODELS.has(model));
-  return (
-    LIST_FIELDS.has(name) || QUORUM_FIELDS.isList(name) || (name === "latency" && isModelList())
-  );
+  if (name === "latency") return isModelList();
+  return LIST_FIELDS.has(name) || QUORUM_FIELDS.isList(name) || isTrafficList(name, text);
 }
 
 const MODELS: ReadonlySet<string> = new Set(LATENCY_MODEL_NAMES);
@@ -177,28 +178,18 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
   }
   // Rejects an invalid model before the first run.
   const { remoteMs } = loadLatencyModel(values.latency);
-  const wanMs = values.wan === undefined ? 0 : parseDuration("--wan", values.wan, WAN_RANGE);
+  const distances = values.wan === undefined ? 0 : parseWanFlag(values.wan);
   const limitsMs = Object.values(parseLimits(values)).map((ns) => ns / 1e6);
-  const expectedMs = Math.max(2 * (wanMs + remoteMs), ...limitsMs);
+  const expectedMs = Math.max(2 * (toWan(distances, []).wanMs + remoteMs), ...limitsMs);
   const context = { target, traces, expectedMs };
   const { baseRun, seed, part, ...planned } = await planWorkload(values, context);
-  const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });
   const [{ nodes: counts, slow: [slow = 1] = [] }] = part.cluster as [(typeof part.cluster)[0]];
-  const nodeCount = values.nodes === undefined ? n : (counts[0] as number);
-  if (nodeCount < n) {
-    throw new UsageError(
-      `--nodes ${nodeCount} is fewer than the ${n} replicas of a key; add nodes, or lower --n`,
-    );
-  }
-  const nodes =
-    values.dc === undefined
-      ? { [DEFAULT_CENTRE]: nodeCount }
-      : parseDataCentres(values.dc, values.nodes === undefined ? undefined : nodeCount);
-  const replicas = Object.fromEntries(
-    Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
-  );
+  const topology = parseTopology(values, counts[0] as number, distances);
   const { costs = "none" } = values;
-  const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICTS);
+  const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICT_MODES);
+  const { repair, hedge } = part.consistency[0]!;
+  // A read of all replicas cannot be hedged, and a linearizable read has no mode.
+  const isModeFixed = conflicts === "linearizable";
   const variant = parseUnlabelledVariant(values.engine);
   const as = formatVariant(variant);
   const planRun = (quorum: Quorum): PlannedRun => ({
@@ -211,36 +202,79 @@ async function planCombination(values: QuorumValues, traces: TraceCache) {
     engineSettings: variant.settings,
     ...(as !== variant.engine && { as }),
     cluster: {
-      nodes,
-      replicas,
+      ...topology,
       ...quorum,
       conflicts,
       sloppy: false,
-      wanMs,
-      // The prediction that is shown next to the measured staleness assumes a read of all replicas
-      // without repair. Such a read cannot be hedged.
-      fanOut: values.hedge === undefined ? "all" : "r",
-      repair: values.repair === undefined ? "off" : part.consistency[0]!.repair[0]!,
+      fanOut: values.hedge === undefined || isModeFixed ? "all" : "r",
+      repair: isModeFixed ? CLUSTER_DEFAULTS.repair : repair[0]!,
       ...(isSimulated(target) && { latency: values.latency }),
       ...(costs !== "none" && { costs }),
       ...(slow > 1 && { slow }),
-      ...(part.consistency[0]!.hedge?.[0] && { hedge: true }),
+      ...(hedge?.[0] && !isModeFixed && { hedge: true }),
     },
   });
   return { ...planned, planRun };
 }
 
+/** @param givenNodes the value of `--nodes`, if the user has set it */
+function parseTopology(values: QuorumValues, givenNodes: number, distances: Distances) {
+  const { dc, wan, clientDc, target } = values;
+  const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });
+  const nodeCount = values.nodes === undefined ? n : givenNodes;
+  if (nodeCount < n) {
+    throw new UsageError(
+      `--nodes ${nodeCount} is fewer than the ${n} replicas of a key; add nodes, or lower --n`,
+    );
+  }
+  const nodes =
+    dc === undefined ? { [DEFAULT_CENTRE]: nodeCount } : parseDataCentres(dc, nodeCount);
+  const centres = Object.keys(nodes);
+  const replicas = Object.fromEntries(centres.map((name) => [name, Math.min(n, nodes[name]!)]));
+  if (centres.length > 1 && wan === undefined && hasSeparateNodes(target)) {
+    const fix = "add the one-way latency, such as --wan 40ms, or --wan 0";
+    throw new UsageError(`the distance between the data centres decides their latency; ${fix}`);
+  }
+  if (centres.length === 1 && wan !== undefined)
+    throw new UsageError(`--dc ${dc} is one data centre, and --wan needs two, such as --dc eu,us`);
+  const unpaired = typeof distances !== "number" && findPairProblem(distances, centres);
+  if (unpaired) throw new UsageError(`--wan: ${unpaired}`);
+  const given =
+    clientDc === undefined ? undefined : [...new Set(parseList("--client-dc", clientDc))];
+  // Without `--dc`, the cluster is running, and knows its own data centres.
+  const misplaced = dc !== undefined && findClientCentreProblem(given, replicas);
+  if (misplaced) throw new UsageError(`--client-dc: ${misplaced}`);
+  return { nodes, replicas, ...toWan(distances, centres), ...toClientCentres(given, replicas) };
+}
+
+/** Throws UsageError for levels that a linearizable keyspace would ignore. */
+function getConsensusLevels(given: GivenLevels | undefined, hasPolicies: boolean): GivenLevels {
+  const other = [given?.reads, given?.writes].flat().find((it) => it && it !== CONSENSUS_LEVEL);
+  if (other !== undefined && !hasPolicies) {
+    const problem = `a linearizable keyspace always waits for a majority, and has no ${other}`;
+    throw new UsageError(`${problem}; remove the level, or change --conflicts`);
+  }
+  return { reads: [CONSENSUS_LEVEL], writes: [CONSENSUS_LEVEL], isTied: true };
+}
+
+/** The levels of a YCSB file apply unless the user has given others. */
+function withFileLevels(values: QuorumValues, { levels }: WorkloadSource): QuorumValues {
+  const { read, write } = levels ?? {};
+  if (values.level !== undefined) return values;
+  return { ...(read && { readLevel: read }), ...(write && { writeLevel: write }), ...values };
+}
+
 /** Returns undefined if R and W are replica counts. Throws UsageError for impossible levels. */
 function parseLevels(
   { dc, level, readLevel, writeLevel }: QuorumValues,
-  { replicas }: MeasuredCluster,
+  cluster: MeasuredCluster,
 ): GivenLevels | undefined {
   if ((dc ?? level ?? readLevel ?? writeLevel) === undefined) return undefined;
   const parse = (flag: string, text: string | undefined, operation: "read" | "write") => {
     if (text === undefined) return undefined;
     const levels = parseList(flag, text).map((name): Level => {
       const level = parseChoice(`level in ${flag}`, name.toUpperCase(), LEVELS);
-      const problem = explainImpossibleLevel(replicas, level, operation);
+      const problem = explainImpossibleLevel(cluster, level, operation);
       if (problem !== undefined) throw new UsageError(`${flag} ${name}: ${problem}`);
       return level;
     });
@@ -265,78 +299,4 @@ function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "add
     `--target must be ${OWN_CLUSTERS.join(", ")}, node addresses (HOST:PORT,...) or ` +
       `cassandra://HOST:PORT, got "${redactPasswords(target)}"`,
   );
-}
-
-/** Parses the requirements; absent fields require nothing. */
-function parseRequirements(values: QuorumValues, cluster: MeasuredCluster): QuorumRequirements {
-  const { staleness, durable } = values;
-  return {
-    ...parseLimits(values),
-    ...(staleness === undefined ? {} : { staleness: parseStaleness(staleness) }),
-    ...parseLosses(values, cluster),
-    ...(durable && { durable }),
-  };
-}
-
-/** Parses the limits on the p99, in nanoseconds. */
-function parseLimits({ p99, readP99, writeP99 }: QuorumValues): Record<string, number> {
-  const limits = [
-    ["p99Ns", "--p99", p99],
-    ["readP99Ns", "--read-p99", readP99],
-    ["writeP99Ns", "--write-p99", writeP99],
-  ] as const;
-  const given = limits.flatMap(([name, flag, text]) => {
-    return text === undefined ? [] : [[name, 1e6 * parseTimeIn("ms", flag, text, { min: 0 })]];
-  });
-  return Object.fromEntries(given);
-}
-
-/** Each `--survive` must hold separately, so the largest loss of each kind decides. */
-function parseLosses(values: QuorumValues, cluster: MeasuredCluster): QuorumRequirements {
-  const losses = values.survive.map((text) => parseLoss(text, values, cluster));
-  const largest = (["surviveNodes", "surviveCentres"] as const).flatMap((kind) => {
-    const counts = losses.flatMap((loss) => loss[kind] ?? []);
-    return counts.length === 0 ? [] : [[kind, Math.max(...counts)]];
-  });
-  return Object.fromEntries(largest);
-}
-
-/** Parses a fraction, or a percentage such as `0.1%`, which is how staleness is printed. */
-function parseStaleness(text: string): number {
-  const [, percent] = /^(.*?)\s*%$/.exec(text) ?? [];
-  if (percent === undefined) return parseNumber("--staleness", text, { min: 0, max: 1 });
-  return parseNumber("--staleness", percent, { min: 0, max: 100 }) / 100;
-}
-
-function parseLoss(
-  survive: string,
-  { dc, target }: QuorumValues,
-  { replicas }: MeasuredCluster,
-): QuorumRequirements {
-  if (survive.includes(",")) {
-    const separate = survive.split(",").map((loss) => `--survive ${loss.trim()}`);
-    throw new UsageError(
-      `--survive accepts one loss at a time, got "${survive}"; use ${separate.join(" ")}`,
-    );
-  }
-  const [, kind, digits] = /^(nodes|dc)=(\d+)$/.exec(survive.toLowerCase()) ?? [];
-  const count = Number(digits);
-  const counts = Object.values(replicas);
-  const totalReplicas = sumCentreCounts(replicas);
-  if (kind === "nodes" && count < totalReplicas) return { surviveNodes: count };
-  if (kind === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
-  if (kind !== undefined && isCassandraAddress(target)) {
-    const replicaCount = formatCountWithNoun(totalReplicas, "replica");
-    const centres = formatCountWithNoun(counts.length, "data centre");
-    throw new UsageError(
-      `--survive ${survive}: Cassandra keeps only ${replicaCount} of a key, in ${centres}; ` +
-        "lower or remove it",
-    );
-  }
-  const fix =
-    dc === undefined
-      ? "use nodes=K, where K is at least 1 and less than --n, or dc=K together with --dc"
-      : `use nodes=1 to nodes=${totalReplicas - 1}, or dc=K, where K is at least 1 and less ` +
-        "than the number of data centres in --dc";
-  throw new UsageError(`invalid --survive ${survive}; ${fix}`);
 }

@@ -6,6 +6,7 @@
 import { isGeneratorLate } from "../../../reports/analysis/metrics/late-generator.ts";
 import { formatCount } from "../../../reports/format.ts";
 import type { Row } from "../../../reports/model/result.ts";
+import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { TargetKind } from "../../targets.ts";
 import { isSimulated } from "../../targets.ts";
 
@@ -29,6 +30,24 @@ export function computeRateDefaults(ratePerSec: number, expectedMs: number, targ
     clients: Math.min(CLIENTS_MAX, Math.max(DEFAULT_CLIENTS, countDue(horizonMs))),
     operations: Math.max(DEFAULT_OPERATIONS, countDue(runMs)),
   };
+}
+
+/** The time to simulate a run grows with its bytes, beyond values of this size. */
+const SMALL_VALUE_BYTES = 1024;
+const OPERATIONS_MIN = 5000;
+
+type SizedRun = Pick<PlannedRun, "target" | "workload">;
+
+/** Whether a run without a rate has fewer operations by default, because its values are large. */
+export function isShortened({ target, workload }: SizedRun): boolean {
+  return isSimulated(target) && workload.valueBytes > SMALL_VALUE_BYTES;
+}
+
+export function countShortenedOperations({ workload }: SizedRun): number {
+  const thousands = Math.round(
+    (DEFAULT_OPERATIONS * SMALL_VALUE_BYTES) / workload.valueBytes / 1000,
+  );
+  return Math.max(OPERATIONS_MIN, 1000 * thousands);
 }
 
 /** @param clientsNeeded the number of clients that would not limit the load */

@@ -1,9 +1,17 @@
 // Declares the fields of `quorum`, and rejects invalid combinations of them.
 
+import { CONFLICT_MODES } from "../../../cluster/keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../../../cluster/node-defaults.ts";
 import { type Spec, SpecFields, WITH_CODE, WORKLOAD } from "../../spec/fields.ts";
 import { isCassandraAddress } from "../../spec/store-addresses.ts";
+import {
+  DATA_FIELD,
+  findTrafficFlag,
+  TRAFFIC_FIELDS,
+  type TrafficFlags,
+} from "../../spec/traffic-fields.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
-import { parseList, UsageError } from "../../system/usage.ts";
+import { parseList, toFlag, UsageError } from "../../system/usage.ts";
 import {
   hasSeparateNodes,
   isInProcess,
@@ -18,16 +26,25 @@ export const OWN_CLUSTERS = listTargets(
   ({ store, place }) => store === "cluster" && place !== "elsewhere",
 );
 
+export const DEFAULT_VALUE = "100";
+
 const LIST = { isList: true } as const;
 
-function declareRateDefault(count: number) {
-  return { default: `${count}`, defaultDescription: `${count}, or more if --rate needs it` };
+function declareRateDefault(count: number, exception = "") {
+  return {
+    default: `${count}`,
+    defaultDescription: `${count}, ${exception}or more if --rate needs it`,
+  };
 }
 
 export const QUORUM_FIELDS = new SpecFields(
   "quorum",
   [
-    { flag: "--n <n>", text: "replicas per key and data centre", default: "3" },
+    {
+      flag: "--n <n>",
+      text: "replicas per key and data centre",
+      default: `${CLUSTER_DEFAULTS.replicas}`,
+    },
     {
       flag: "--dc <name:n,...>",
       text: "data centres, each with its nodes or else --nodes; compares levels",
@@ -44,8 +61,9 @@ export const QUORUM_FIELDS = new SpecFields(
     { flag: "--write-level <level,...>", text: "measure only these write levels" },
     {
       flag: "--wan <time>",
-      text: "one-way latency between data centres (default: 0)",
+      text: "one-way latency between data centres, or of each pair: a-b:2ms,a-c:70ms,b-c:70ms",
     },
+    { flag: "--client-dc <name,...>", text: "where the application runs (default: in all)" },
     {
       flag: "--target <target>",
       text: "sim (virtual time), process, processes, HOST:PORT,..., or cassandra://HOST:PORT",
@@ -58,28 +76,35 @@ export const QUORUM_FIELDS = new SpecFields(
       default: "lnkd-ssd",
     },
     { ...WORKLOAD, default: "write-read" },
+    ...TRAFFIC_FIELDS,
+    DATA_FIELD,
     {
       // With `<name,...>`, a repeated flag would add an engine; earlier releases keep the last.
       flag: "--engine <name>",
       text: "engines of the nodes, or a group",
-      default: "memory",
+      default: CLUSTER_DEFAULTS.engine,
     },
     {
       flag: "--conflicts <mode>",
-      text: "lww, dvv or vector-clock",
-      default: "lww",
-      choices: ["lww", "dvv", "vector-clock", "linearizable"],
+      text: `${CONFLICT_MODES.join(", ")}, or a list to compare`,
+      default: CLUSTER_DEFAULTS.conflicts,
+      choices: CONFLICT_MODES,
     },
     { flag: "--p99 <ms>", text: "limit for the 99th percentile of reads and writes" },
     { flag: "--read-p99 <ms>", text: "the same limit, for reads only" },
     { flag: "--write-p99 <ms>", text: "the same limit, for writes only" },
-    { flag: "--staleness <fraction>", text: "maximum fraction of stale reads, 0 to 1" },
+    {
+      flag: "--staleness <fraction>",
+      text: "maximum fraction of stale reads, 0 to 1 (default: 0)",
+    },
+    { flag: "--lost-updates <fraction>", text: "maximum fraction of lost updates, 0 to 1" },
     {
       flag: "--survive <nodes=n|dc=n>",
-      text: "failed replicas, or data centres, that requests must tolerate; repeatable",
+      text: "failed replicas, or data centres, that requests and writes must survive; repeatable",
       isRepeatable: true,
     },
-    { flag: "--durable", text: "acknowledged writes must survive those failures too" },
+    { flag: "--durable", text: "acknowledged writes must survive those failures (the default)" },
+    { flag: "--allow-lost-writes", text: "only requests must survive those failures" },
     { flag: "--repeat <n>", text: "fresh clusters on which each setting is measured (default: 1)" },
     WITH_CODE,
   ],
@@ -91,15 +116,18 @@ export const QUORUM_FIELDS = new SpecFields(
     "cluster.costs": {},
     "cluster.slow": LIST,
     "consistency.hedge": LIST,
-    "consistency.repair": { defaultDescription: "off, which the prediction assumes" },
+    "consistency.repair": {},
     workload: LIST,
     "workload.warmup": false,
     "workload.warmupTime": false,
     "workload.time": { defaultDescription: "none; --operations ends a run" },
     "workload.trace": false,
     "workload.records": { default: "1000" },
-    "workload.operations": declareRateDefault(DEFAULT_OPERATIONS),
-    "workload.value": { default: "100" },
+    "workload.operations": declareRateDefault(
+      DEFAULT_OPERATIONS,
+      "fewer in a simulation of large values, ",
+    ),
+    "workload.value": { default: DEFAULT_VALUE },
     load: LIST,
     "load.speed": false,
     "load.cores": false,
@@ -111,10 +139,12 @@ export const QUORUM_FIELDS = new SpecFields(
  * The command's own fields, with defaults applied. At run time the object also holds any other
  * settings that were given.
  */
-export interface QuorumValues {
+export interface QuorumValues extends TrafficFlags {
   readonly n: string;
   readonly dc?: string;
   readonly wan?: string;
+  readonly clientDc?: string;
+  readonly data?: string;
   readonly target: string;
   readonly latency: string;
   readonly workload: string;
@@ -138,7 +168,9 @@ export interface QuorumValues {
   readonly writeP99?: string;
   readonly staleness?: string;
   readonly survive: readonly string[];
+  readonly lostUpdates?: string;
   readonly durable?: true;
+  readonly allowLostWrites?: true;
   /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }
@@ -146,34 +178,16 @@ export interface QuorumValues {
 /** Adds the defaults. Throws UsageError for a field that would have no effect. */
 export function completeSpec(given: Spec): QuorumValues {
   const spec = resolveLevelAlias(given);
-  const values = QUORUM_FIELDS.withDefaults<QuorumValues>(spec);
+  const mix = findTrafficFlag(spec) !== undefined && { workload: "mix" };
+  const values = QUORUM_FIELDS.withDefaults<QuorumValues>({ ...mix, ...spec });
   if (values.level !== undefined && (values.readLevel ?? values.writeLevel) !== undefined) {
     const flag = values.readLevel === undefined ? "--write-level" : "--read-level";
     throw new UsageError(`--level sets the level of both reads and writes; remove it, or ${flag}`);
   }
-  const { target, dc, wan, durable, survive } = values;
+  const { target } = values;
   if (isCassandraAddress(target)) checkCassandraSpec(spec);
-  if (durable && survive.length === 0) {
-    throw new UsageError(
-      "--durable requires a loss that writes must survive; add --survive nodes=1 or --survive dc=1",
-    );
-  }
-  if (wan !== undefined && dc === undefined) {
-    throw new UsageError(
-      "--wan sets the latency between data centres and requires --dc, such as --dc eu:3,us:3",
-    );
-  }
-  if (isInProcess(target) && dc !== undefined) {
-    throw new UsageError(
-      "--target process supports only one data centre; use --target sim or processes with --dc",
-    );
-  }
-  if (!hasSeparateNodes(target) && wan !== undefined) {
-    throw new UsageError(
-      `--wan is not supported on target ${target}; use --target sim or processes, or start the ` +
-        "cluster with `cluster up --wan`",
-    );
-  }
+  checkLossFlags(values);
+  checkTopologyFlags(values);
   if (!isSimulated(target) && spec.latency !== undefined) {
     throw new UsageError(
       `--latency is not supported on target ${target}, which has real latencies; use --target sim`,
@@ -186,14 +200,46 @@ export function completeSpec(given: Spec): QuorumValues {
   return values;
 }
 
+function checkLossFlags({ durable, allowLostWrites, survive }: QuorumValues): void {
+  if (durable && allowLostWrites)
+    throw new UsageError("--durable and --allow-lost-writes contradict each other; remove one");
+  if (!(durable || allowLostWrites) || survive.length > 0) return;
+  const flag = durable ? "--durable" : "--allow-lost-writes";
+  throw new UsageError(`${flag} applies to a loss; add --survive nodes=1 or --survive dc=1`);
+}
+
+function checkTopologyFlags({ target, dc, wan, clientDc }: QuorumValues): void {
+  if (wan !== undefined && dc === undefined) {
+    throw new UsageError(
+      "--wan sets the latency between data centres and requires --dc, such as --dc eu:3,us:3",
+    );
+  }
+  // A running cluster knows its own data centres.
+  if (clientDc !== undefined && dc === undefined && !target.includes(":"))
+    throw new UsageError("--client-dc requires data centres, such as --dc main:3,standby:3");
+  if (isInProcess(target) && dc !== undefined) {
+    throw new UsageError(
+      "--target process supports only one data centre; use --target sim or processes with --dc",
+    );
+  }
+  if (!hasSeparateNodes(target) && wan !== undefined) {
+    throw new UsageError(
+      `--wan is not supported on target ${target}; use --target sim or processes, or start the ` +
+        "cluster with `cluster up --wan`",
+    );
+  }
+}
+
 /** The fields that describe our own nodes. */
 const OWN_NODE_FIELDS =
-  "engine nodes n dc wan latency conflicts slow hedge repair costs memory durability";
+  "engine nodes n dc wan clientDc latency conflicts slow hedge repair costs memory durability";
 
 function checkCassandraSpec(spec: Spec): void {
   const name = OWN_NODE_FIELDS.split(" ").find((each) => spec[each] !== undefined);
   if (name !== undefined)
-    throw new UsageError(`--${name} describes ringbench's own nodes, not Cassandra's; remove it`);
+    throw new UsageError(
+      `${toFlag(name)} describes ringbench's own nodes, not Cassandra's; remove it`,
+    );
 }
 
 function checkTime(spec: Spec, target: string): void {

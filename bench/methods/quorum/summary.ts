@@ -1,31 +1,33 @@
 // Summarizes the run of one quorum setting as a row of `quorum --json`. A "loss" is a failure of
 // replicas or of entire data centres.
 
+import { type ConflictMode, keepsSiblings } from "../../../cluster/keyspace.ts";
+import { SIBLINGS } from "../../../reports/analysis/metrics/metrics.ts";
 import { hasSteps } from "../../../reports/analysis/metrics/steps.ts";
 import { isOverloaded } from "../../../reports/analysis/overload.ts";
 import { isFarFromPrediction } from "../../../reports/analysis/quorum/candidates.ts";
-import { computeReadShare, OPERATIONS_BY_SIDE } from "../../../reports/analysis/quorum/latency.ts";
 import { listUnmodelledWork } from "../../../reports/analysis/quorum/model-limits.ts";
 import { findWrongWork, isSimulatedWithoutCosts } from "../../../reports/analysis/validity.ts";
-import { decodeBase64 } from "../../../reports/hdr/codec.ts";
-import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/commands/quorum.ts";
 import type { QuorumSpeed } from "../../../reports/model/commands/quorum-row.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { SAMPLES_MIN } from "../../measure/loops/backlog.ts";
 import { DEFAULT_CENTRE } from "../../measure/loops/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { computePercentileRange } from "../../staleness/confidence.ts";
 import {
-  type ByCentre,
   countAwaitedReplicas,
   countDurableLosses,
   countTolerableLosses,
   type MeasuredCluster,
+  type Placement,
   quorumsAlwaysOverlap,
 } from "../../stores/cluster/measured-cluster.ts";
 import { isAttached } from "../../targets.ts";
+import { summarizeRequests } from "./latencies.ts";
 import { DEFAULT_OPERATIONS, HORIZON_MS_MIN } from "./rate.ts";
+
+/** A linearizable keyspace has no levels, but needs a majority of all replicas as this one does. */
+export const CONSENSUS_LEVEL = "QUORUM";
 
 const UNCHECKED_READS = { staleReadFraction: null, staleReadInterval: [0, 1] as [number, number] };
 
@@ -34,24 +36,31 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { cluster, staleness } = row;
   // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
   // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
-  const { predicted, lostUpdates, withLoss, pacedRun } = staleness ?? {};
+  const { predicted, lostUpdates, mergedWrites, withLoss, pacedRun } = staleness ?? {};
   const { costProfile } = cluster!;
   // An external store has its levels under these names.
   const { reads, writes } = run.store ?? {};
-  const readShare = computeReadShare(row);
+  const level = cluster!.level ?? (reads === writes ? reads : undefined);
+  const conflicts = cluster!.conflicts as ConflictMode;
+  const speed = summarizeSpeed(row);
+  const readCount = speed.readLatencyNs.count!;
+  const writeCount = speed.writeLatencyNs.count!;
+  const hasShare = !hasSteps(row) && readCount + writeCount > 0;
+  const siblingReadFraction = keepsSiblings({ conflicts }) ? SIBLINGS.read(row) : undefined;
   const failedCheck = findWrongWork(row);
   const unmodelledWork = listUnmodelledWork(row);
   return {
     n: cluster!.n,
     ...computeRunGuarantees(row, run),
-    level: cluster!.level ?? (reads === writes ? reads : undefined) ?? null,
+    level: conflicts === "linearizable" ? CONSENSUS_LEVEL : (level ?? null),
+    conflicts,
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? (run.store && run.cluster?.fanOut) ?? "all",
     ...(failedCheck !== undefined && { failedCheck }),
-    ...summarizeSpeed(row),
+    ...speed,
     ...(hasSteps(row) && { hasSteps: true }),
-    ...(readShare !== undefined && { readShare }),
+    ...(hasShare && { readShare: readCount / (readCount + writeCount) }),
     ...(costProfile && { costProfile }),
     ...(unmodelledWork.length > 0 && { unmodelledWork }),
     ...(isSimulatedWithoutCosts(row) && { hasNoCapacity: true }),
@@ -62,6 +71,8 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
     ...(staleness && isFarFromPrediction(staleness) && { farFromPrediction: true }),
     predictedStaleFraction: predicted?.staleFraction ?? null,
     lostUpdates: lostUpdates ?? null,
+    ...(mergedWrites !== undefined && { mergedWrites }),
+    ...(siblingReadFraction !== undefined && { siblingReadFraction }),
     availability: row.availability ?? 1,
     ...(cluster!.repair !== "off" &&
       row.readRepairs !== undefined && { readRepairs: row.readRepairs }),
@@ -78,8 +89,7 @@ export function summarizeSpeed(row: Row): QuorumSpeed {
   const isExplained = backlog === "saturated" || backlog === "too few clients";
   return {
     opsPerSec: row.opsPerSec,
-    readLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.reads),
-    writeLatencyNs: summarizeLatencies(row, OPERATIONS_BY_SIDE.writes),
+    ...summarizeRequests(row),
     ...(overloaded && { overloaded }),
     ...((overloaded ? mayBeSettling(row) : isRateUntested(row)) && { isOverloadUncertain: true }),
     ...(isExplained && { backlog }),
@@ -131,7 +141,7 @@ function computeRunGuarantees(
   const usesPlannedReplicas = !isAttached(target) && cluster!.replicas === undefined;
   const replicas =
     cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
-  return computeGuarantees(replicas, planned!);
+  return computeGuarantees({ ...planned!, replicas }, planned!);
 }
 
 /**
@@ -139,20 +149,20 @@ function computeRunGuarantees(
  * consistency levels, it also computes the losses that requests survive.
  */
 export function computeGuarantees(
-  replicas: ByCentre,
+  placement: Placement,
   { read, write }: Pick<MeasuredCluster, "read" | "write">,
 ): Guarantees {
   const guarantees = {
-    r: countAwaitedReplicas(replicas, read, "read"),
-    w: countAwaitedReplicas(replicas, write, "write"),
+    r: countAwaitedReplicas(placement, read, "read"),
+    w: countAwaitedReplicas(placement, write, "write"),
     // Whether every read is guaranteed to see all acknowledged writes.
-    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write }),
+    promisesFresh: quorumsAlwaysOverlap(placement, { read, write }),
     // The largest losses that acknowledged writes survive.
-    durableAgainst: countDurableLosses(replicas, write),
+    durableAgainst: countDurableLosses(placement, write),
   };
   if (read.level === undefined || write.level === undefined) return guarantees;
-  const readsSurvive = countTolerableLosses(replicas, read, "read");
-  const writesSurvive = countTolerableLosses(replicas, write, "write");
+  const readsSurvive = countTolerableLosses(placement, read, "read");
+  const writesSurvive = countTolerableLosses(placement, write, "write");
   const survives = {
     nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
     centres: Math.min(readsSurvive.centres, writesSurvive.centres),
@@ -169,17 +179,4 @@ function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres
     return [dc, { clients: cluster!.clients![dc]!, reads, staleReads, staleReadFraction }];
   });
   return { centres: Object.fromEntries(centres) };
-}
-
-/** Merges the latencies of the operations, or of all steps. An open loop has response times. */
-function summarizeLatencies(row: Row, names: readonly string[]): QuorumRow["readLatencyNs"] {
-  const isSelected = (operation: string) => hasSteps(row) || names.includes(operation);
-  const all = new Histogram();
-  for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
-    const text = responseHistogram ?? serviceHistogram;
-    if (text !== undefined && isSelected(operation)) all.add(decodeBase64(text));
-  }
-  const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
-  const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
-  return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!], count: all.totalCount };
 }

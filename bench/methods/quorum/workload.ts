@@ -11,6 +11,8 @@ import { getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
 import { describeEmptiedStore } from "../../plan/emptied-store.ts";
 import { findBatchProblem } from "../../plan/engine-limits.ts";
 import { withModelDraw } from "../../plan/trace-timing.ts";
+import type { Spec } from "../../spec/fields.ts";
+import { expandData, expandTraffic } from "../../spec/traffic-fields.ts";
 import { mergeSizes, parseWorkloadFlag, type WorkloadSource } from "../../spec/workload-source.ts";
 import type { TraceCache } from "../../system/input/trace-source.ts";
 import { loadWorkloadFiles } from "../../system/input/workload-file.ts";
@@ -18,8 +20,8 @@ import { UsageError } from "../../system/usage.ts";
 import { toSharedWorkload } from "../../targets/run-target.ts";
 import type { TargetKind } from "../../targets.ts";
 import { isDatabase } from "../../targets.ts";
-import { computeRateDefaults } from "./rate.ts";
-import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
+import { computeRateDefaults, countShortenedOperations, isShortened } from "./rate.ts";
+import { DEFAULT_VALUE, QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 
 interface WorkloadContext {
   readonly target: TargetKind;
@@ -29,10 +31,17 @@ interface WorkloadContext {
 }
 
 /** Rejects with UsageError or WorkloadError. */
-export async function planWorkload(values: QuorumValues, context: WorkloadContext) {
+export async function planWorkload(given: QuorumValues, context: WorkloadContext) {
+  const mixed = expandTraffic(given as unknown as Spec, ["workload"]);
+  const values = mixed as unknown as QuorumValues;
   const planned = await planWithDefaults(values, context, {});
   const { offer, workload } = planned.baseRun;
-  if (offer.kind === "closed") return { ...planned, clientsNeeded: undefined };
+  if (offer.kind === "closed") {
+    const run = { workload, target: context.target };
+    const sizes = isShortened(run) && { operations: countShortenedOperations(run) };
+    const fitted = sizes ? await planWithDefaults(values, context, sizes) : planned;
+    return { ...fitted, clientsNeeded: undefined };
+  }
   const needed = computeRateDefaults(offer.ratePerSec, context.expectedMs, context.target);
   const { clients, operations } = needed;
   // In some workloads each client owns records, so there must be more of them, or fewer clients.
@@ -60,12 +69,16 @@ async function planWithDefaults(
   const { given, name, trace, properties } = source;
   const texts = Object.fromEntries(Object.entries(defaults).map(([key, n]) => [key, `${n}`]));
   const withDefaults = { ...source, sizes: { ...texts, ...source.sizes } };
-  const { time, rate, ...sizes } = mergeSizes([withDefaults], values);
+  const own = { ...values, ...(values.data && { records: values.data }) };
+  const sizes = mergeSizes([withDefaults], own);
+  // A timed file without a number of operations lasts its time, as in YCSB.
+  const isTimed = values.time ?? (source.sizes.operations ? undefined : sizes.time);
   const workload = { name, ...(trace !== undefined && { trace }) };
   const property = Object.entries(properties).map((entry) => entry.join("="));
-  const part = QUORUM_FIELDS.readSettings({ ...sizes, ...values, property }, { workload }, target);
+  const sized = expandData({ ...sizes, ...values, property } as unknown as Spec, DEFAULT_VALUE);
+  const part = QUORUM_FIELDS.readSettings(sized, { workload }, target);
   const { seed } = part;
-  const run = getSingleRun(part);
+  const run = getSingleRun(part, target);
   const loaded = source.kind === "trace" && traces.open(given).listKeysToLoad(run.clients);
   const records = loaded ? loaded.length : run.workload.records;
   const baseRun = withModelDraw({
@@ -77,7 +90,7 @@ async function planWithDefaults(
       ...run.workload,
       records,
       warmupOperations: 0,
-      ...(values.time && { operations: 0 }),
+      ...(isTimed && !("operations" in values) && { operations: 0 }),
     },
   });
   await loadWorkloadFiles([name]);
@@ -91,20 +104,34 @@ async function planWithDefaults(
   if (refusal !== undefined) throw new UsageError(refusal.reason);
   if (isDatabase(target) && sample.kinds.includes(OperationKind.scan))
     throw new UsageError(`Cassandra cannot scan keys in order, which ${given} requires`);
-  const unused = `${given}: quorum ignores target and maxexecutiontime; --operations ends its runs`;
+  checkLimitedSides(values, sample.kinds, given);
   const notes = source.kind === "trace" ? insertExpiryDeletes(traces.open(given)).notes : [];
-  const warnings = [
-    ...source.warnings,
-    ...notes,
-    ...((time ?? rate) === undefined ? [] : [unused]),
-  ];
+  const warnings = [...source.warnings, ...notes];
   return {
     baseRun,
     seed,
     part,
     source: { ...source, warnings },
     combination: getSingleCombination(part),
+    hasBothSides: sample.kinds.some(isRead) && !sample.kinds.every(isRead),
   };
+}
+
+function isRead(kind: OperationKind): boolean {
+  return kind === OperationKind.read || kind === OperationKind.scan;
+}
+
+/** Throws UsageError if the workload cannot show what the user asks for. */
+function checkLimitedSides(values: QuorumValues, kinds: readonly OperationKind[], name: string) {
+  const refuse = (flag: string, side: string) => {
+    return new UsageError(`${name} has no ${side}; remove ${flag}, or choose another workload`);
+  };
+  if (values.readP99 !== undefined && !kinds.some(isRead)) throw refuse("--read-p99", "reads");
+  if (values.writeP99 !== undefined && kinds.every(isRead)) throw refuse("--write-p99", "writes");
+  if (values.conflicts !== "linearizable" || !kinds.includes(OperationKind.scan)) return;
+  throw new UsageError(
+    `a linearizable keyspace cannot scan, which ${name} needs; change --conflicts`,
+  );
 }
 
 /** As in the other commands, the whole trace is replayed by default. */
@@ -122,9 +149,9 @@ function checkSource(source: WorkloadSource, values: QuorumValues): void {
         "needs; use --workload workloada or mixgraph",
     );
   }
-  if (kind === "trace" && "records" in values) {
-    throw new UsageError(`the trace ${given} defines the records; remove --records`);
-  }
+  const size = ["records", "data"].find((flag) => flag in values);
+  if (kind === "trace" && size !== undefined)
+    throw new UsageError(`the trace ${given} defines the records; remove --${size}`);
   if (kind !== "code") return;
   if ((values.readP99 ?? values.writeP99) !== undefined) {
     const flag = values.readP99 === undefined ? "--write-p99" : "--read-p99";

@@ -77,6 +77,13 @@ export function findDefaultCosts({ earlier }: Pick<Session, "earlier">): "none" 
   return earlier && "none";
 }
 
+/** Clusters that began with the former default keep it, because their runs would be lost. */
+export function findDefaultDurability(out: string | undefined): "os" | undefined {
+  const clusters = readPlannedRuns(out).filter(({ cluster }) => cluster !== undefined);
+  const isUnsynced = clusters.length > 0 && clusters.every(({ durability }) => durability === "os");
+  return isUnsynced ? "os" : undefined;
+}
+
 /** Returns whether the benchmark may replace the saved result; true if there is no saved result. */
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;

@@ -40,9 +40,9 @@ function predict(
   const n = sumCentreCounts(replicas);
   const model = latencies?.();
   if (model === undefined) return n > 1 ? undefined : { staleFraction: 0, from: "one replica" };
-  const r = countAwaitedReplicas(replicas, read, "read");
+  const r = countAwaitedReplicas(cluster, read, "read");
   // A write at ANY is stored by its coordinator, like one at ONE, while all nodes are up.
-  const w = Math.max(1, countAwaitedReplicas(replicas, write, "write"));
+  const w = Math.max(1, countAwaitedReplicas(cluster, write, "write"));
   // The observed times between a write and the following read of the same key.
   const { gapsNs } = checked!.oracle;
   const parts = { model, replicas: n, r, w, gapsNs, reads, seed, clientTripMs };

@@ -8,7 +8,7 @@ import {
   mergeOperationHistograms,
 } from "../../../reports/analysis/metrics/latencies.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
-import { mergePerOperation } from "../../agents/merge-generators.ts";
+import { mergeOperationFields } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs/costs.ts";
 import { addStatsDeltas } from "../../measure/record/stats-delta.ts";
 import { toLatencyFields } from "../../measure/result.ts";
@@ -43,7 +43,7 @@ export function poolRows(rows: readonly Row[]): Row {
     ...(rows.some((row) => row.rateNs) && { rateNs }),
     opsPerSec: rateNs > 0 ? (succeeded * 1e9) / rateNs : 0,
     ...toLatencyFields({ latencyNs: latencies?.summary(), latencies, errors }),
-    perOperation: mergePerOperation(rows),
+    ...mergeOperationFields(rows),
     ...timeline,
     ...evaluateSteadiness(timeline),
     ...poolNotes(rows),
@@ -116,6 +116,8 @@ function poolStaleness(all: readonly Staleness[]): Staleness {
     }),
     ...(withLoss && { withLoss }),
     writes: add((each) => each.writes),
+    mergedWrites: add((each) => each.mergedWrites),
+    siblingReads: add((each) => each.siblingReads),
     lostUpdates: add((each) => each.lostUpdates),
     gone: add((each) => each.gone),
   };

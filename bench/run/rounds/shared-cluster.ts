@@ -148,10 +148,10 @@ class SharedCluster {
   async #warmUp(store: MeasuredStore): Promise<void> {
     const { signal } = this.#observer;
     const { operations, seconds = 0 } = this.#settings[0]!.run.workload;
-    const length =
-      operations === 0
-        ? limitTime((1e9 * seconds) / WARMUP.parts)
-        : { operations: Math.ceil(operations / WARMUP.parts) };
+    const length = {
+      ...(seconds > 0 && limitTime((1e9 * seconds) / WARMUP.parts)),
+      operations: Math.ceil(operations / WARMUP.parts),
+    };
     for (let i = 0; i < WARMUP.rounds * this.#settings.length && !signal.aborted; i++) {
       const setting = this.#settings[i % this.#settings.length]!;
       const phase = { ...length, runClients: this.#clients };
@@ -163,10 +163,12 @@ class SharedCluster {
   /** Returns the operations of the setting's slice in this round. */
   #countOperations({ run, warmups, slices }: Setting, round: number): number {
     const { operations, seconds = 0 } = run.workload;
-    if (operations > 0) return divideOperations(operations, this.#rounds)[round]!;
+    const share = divideOperations(operations, this.#rounds)[round]!;
+    if (seconds === 0) return share;
     const measured = slices.map(({ row }) => row);
     const fitting = countSliceOperations(1e9 * seconds, this.#rounds, warmups, measured);
-    return Math.max(fitting, this.#clients.length);
+    const timed = Math.max(fitting, this.#clients.length);
+    return operations > 0 ? Math.min(share, timed) : timed;
   }
 
   async #measureRounds(store: MeasuredStore): Promise<void> {
@@ -175,7 +177,8 @@ class SharedCluster {
     const earlierRounds = (this.#settings[0]!.run.repeat - 1) * this.#rounds;
     const measured = { finished: 0, elapsedNs: 0 };
     const expected = sum(this.#settings, (setting) => {
-      return setting.run.workload.operations || this.#rounds * this.#countOperations(setting, 0);
+      const { operations, seconds } = setting.run.workload;
+      return seconds ? this.#rounds * this.#countOperations(setting, 0) : operations;
     });
     for (let round = 0; round < this.#rounds && !signal.aborted; round++) {
       await timeShare?.nextTurn();

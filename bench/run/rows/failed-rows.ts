@@ -3,7 +3,7 @@
 import type { Result } from "../../../reports/model/result.ts";
 
 /** Returns one line with the reason, or undefined if all runs have succeeded. */
-export function describeFailedRows({ rows }: Result): string | undefined {
+export function describeFailedRows({ rows }: Result, allowsErrors = false): string | undefined {
   const failed = rows.filter((row) => row.failure !== undefined);
   if (failed.length > 0) {
     const { engine, benchmark, failure } = failed[0]!;
@@ -19,7 +19,7 @@ export function describeFailedRows({ rows }: Result): string | undefined {
   }
   // Errors during injected faults are expected, and do not fail the run.
   const withErrors = rows.filter((row) => row.errors > 0 && row.faults === undefined);
-  if (withErrors.length === 0) return undefined;
+  if (withErrors.length === 0 || allowsErrors) return undefined;
   const errors = withErrors.reduce((sum, row) => sum + row.errors, 0);
   const { engine, benchmark, errorSamples } = withErrors[0]!;
   const sample = errorSamples?.[0] ?? "the values read did not match the values written";

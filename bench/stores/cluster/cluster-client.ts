@@ -37,6 +37,7 @@ export interface ClusterStore extends NonEngineStore {
 export class ClusterStoreClient implements StoreClient {
   /** Whether writes must carry the causal context of an earlier read. */
   readonly wantsContext: boolean;
+  readonly isLinearizable: boolean;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
   readonly #client: ClusterClient;
   readonly #keyspace: string;
@@ -57,6 +58,7 @@ export class ClusterStoreClient implements StoreClient {
     this.#client = client;
     this.#keyspace = name;
     this.#space = space;
+    this.isLinearizable = isLinearizable;
     this.wantsContext = keepsSiblings({ conflicts });
     this.#readOptions = isLinearizable ? {} : { consistency: read, mode: getReadMode(cluster) };
     this.#readAllOptions = isLinearizable ? {} : READ_ALL_REPLICAS;

@@ -9,16 +9,21 @@ import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { Ring } from "../../../cluster/ring/ring.ts";
+import type { Wan } from "../../../cluster/transport/wan.ts";
 import type { ReadMode } from "../../../cluster/wire/message.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import type { ClusterSettings } from "../../../reports/model/result.ts";
+import { formatClientCentres, formatDistances } from "../../../reports/stored/topology.ts";
 import { Random } from "../../../workloads/random.ts";
 import type { StorePromises } from "../../measure/store.ts";
 
 /** A count per data centre. */
 export type ByCentre = Readonly<Record<string, number>>;
 
-export interface MeasuredCluster {
+/** Where the copies of a key are, and where its requests come from. */
+export type Placement = Pick<MeasuredCluster, "replicas" | "clientCentres">;
+
+export interface MeasuredCluster extends Wan {
   /** Number of nodes per data centre, at least 1 each. */
   readonly nodes: ByCentre;
   /** Number of replicas of each key per data centre, at most its number of nodes. */
@@ -32,8 +37,8 @@ export interface MeasuredCluster {
   readonly fanOut: ReadMode["fanOut"];
   /** The read repair mode. */
   readonly repair: ReadMode["repair"];
-  /** One-way latency between data centres in milliseconds; 0 for none. */
-  readonly wanMs: number;
+  /** The data centres in which the application runs. Default: all that have replicas. */
+  readonly clientCentres?: readonly string[] | undefined;
   /** The name of a latency model or file, for runs in virtual time. The default is a LAN. */
   readonly latency?: string;
   /** In virtual time: `auto`, or the path of a cost profile. Without it, nodes take no CPU time. */
@@ -106,6 +111,7 @@ export function formatClusterLabel(
 ): string {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
   const { sloppy, wanMs, latency } = cluster;
+  const clientCentres = formatClientCentres(cluster);
   const isLinearizable = conflicts === "linearizable";
   const centres = Object.keys(nodes).length;
   const { pr, pw } = getPrimaryCounts(cluster);
@@ -127,7 +133,8 @@ export function formatClusterLabel(
     ...(location === "" ? [] : [location]),
     ...(centres > 1 ? [`${centres} centres`] : []),
     ...(sloppy ? ["sloppy"] : []),
-    ...(wanMs > 0 ? [`${wanMs} ms apart`] : []),
+    ...(wanMs > 0 ? [`${formatDistances(cluster)} apart`] : []),
+    ...(clientCentres === undefined ? [] : [clientCentres]),
     ...(latency === undefined ? [] : [latency]),
     ...(cluster.slow === undefined ? [] : [`slow ${cluster.slow}`]),
   ].join(" ");
@@ -159,9 +166,11 @@ export function toClusterSettings(cluster: MeasuredCluster, clients?: number): C
     ...(sloppy ? { sloppy } : {}),
     ...(Object.keys(nodes).length > 1 ? { centres: nodes } : {}),
     ...(isSpread
-      ? { replicas, clients: countClientsPerCentre(listClientCentres(replicas), clients) }
+      ? { replicas, clients: countClientsPerCentre(listClientCentres(cluster), clients) }
       : {}),
     ...(wanMs > 0 ? { wanMs } : {}),
+    ...(cluster.wanPairsMs && { wanPairsMs: cluster.wanPairsMs }),
+    ...(cluster.clientCentres && { clientCentres: [...cluster.clientCentres] }),
     ...(latency === undefined ? {} : { latency }),
     ...(cluster.slow !== undefined && { slow: cluster.slow }),
     ...(cluster.hedge && { hedge: true }),
@@ -184,7 +193,8 @@ export function toClusterFactors(cluster: MeasuredCluster): Record<string, strin
   const hedge = cluster.hedge ? "on" : "off";
   return {
     nodes: formatCentreCounts(nodes),
-    wanMs,
+    wanMs: cluster.wanPairsMs ? formatDistances(cluster)! : wanMs,
+    ...(Object.keys(nodes).length > 1 && { clientDc: listClientCentres(cluster).join("+") }),
     ...(latency === undefined ? {} : { latency }),
     costs: cluster.costs ?? "none",
     slow: cluster.slow ?? 1,
@@ -223,9 +233,9 @@ function getCommonLevel({ read, write }: MeasuredCluster): Consistency["level"] 
 function getLevelInfo(
   cluster: MeasuredCluster,
 ): Pick<ClusterSettings, "readLevel" | "writeLevel" | "alwaysMeet"> {
-  const { read, write, replicas } = cluster;
+  const { read, write } = cluster;
   if (read.level === undefined && write.level === undefined) return {};
-  const overlap = { alwaysMeet: quorumsAlwaysOverlap(replicas, cluster) };
+  const overlap = { alwaysMeet: quorumsAlwaysOverlap(cluster, cluster) };
   if (read.level === undefined || write.level === undefined) return overlap;
   const levels = { readLevel: read.level, writeLevel: write.level };
   return { ...(read.level === write.level ? {} : levels), ...overlap };
@@ -313,12 +323,12 @@ function buildPlacement(keyspace: Keyspace, centres: ByCentre) {
  * centres.
  */
 export function countAwaitedReplicas(
-  replicas: ByCentre,
+  placement: Placement,
   consistency: Consistency,
   operation: "read" | "write",
 ): number {
-  const needs = listClientCentres(replicas).map((dc) =>
-    computeQuorumNeedInCentre(replicas, dc, consistency, operation),
+  const needs = listClientCentres(placement).map((dc) =>
+    computeQuorumNeedInCentre(placement.replicas, dc, consistency, operation),
   );
   return Math.min(...needs.map(({ nodes, perDc }) => nodes + sumRequiredNodes(perDc)));
 }
@@ -332,25 +342,21 @@ export interface Losses {
 
 /**
  * Returns the largest losses after which requests from clients in all remaining data centres still
- * succeed.
+ * succeed. If all data centres with clients are lost, the application moves to another one.
  * @param operation only determines whether the level ANY is allowed.
  */
 export function countTolerableLosses(
-  replicas: ByCentre,
+  placement: Placement,
   consistency: Consistency,
   operation: "read" | "write" = "read",
 ): Losses {
-  const perClientCentre = listClientCentres(replicas).map((dc) => {
-    const need = computeQuorumNeedInCentre(replicas, dc, consistency, operation);
-    return {
-      nodes: countSpareNodes(replicas, need),
-      centres: countSpareCentres(replicas, need, dc),
-    };
+  const { replicas } = placement;
+  const getNeed = (dc: string) => computeQuorumNeedInCentre(replicas, dc, consistency, operation);
+  const nodes = listClientCentres(placement).map((dc) => countSpareNodes(replicas, getNeed(dc)));
+  const centres = listClientCentres({ replicas }).map((dc) => {
+    return countSpareCentres(replicas, getNeed(dc), dc);
   });
-  return {
-    nodes: Math.min(...perClientCentre.map(({ nodes }) => nodes)),
-    centres: Math.min(...perClientCentre.map(({ centres }) => centres)),
-  };
+  return { nodes: Math.min(...nodes), centres: Math.min(...centres) };
 }
 
 function countSpareNodes(replicas: ByCentre, { nodes, perDc }: QuorumRequirement): number {
@@ -363,7 +369,7 @@ function countSpareCentres(
   { nodes, perDc }: QuorumRequirement,
   clientCentre: string,
 ): number {
-  const others = listClientCentres(replicas).filter((dc) => dc !== clientCentre);
+  const others = listClientCentres({ replicas }).filter((dc) => dc !== clientCentre);
   if (perDc.some(({ dc }) => dc !== clientCentre)) return 0;
   let left = sumCentreCounts(replicas);
   // The worst case is the loss of the data centres with the most replicas.
@@ -379,8 +385,9 @@ function countSpareCentres(
  * Returns the largest losses that leave a copy of every acknowledged write, if the replicas or data
  * centres are destroyed just after the acknowledgement.
  */
-export function countDurableLosses(replicas: ByCentre, write: Consistency): Losses {
-  const perClientCentre = listClientCentres(replicas).map((dc) => {
+export function countDurableLosses(placement: Placement, write: Consistency): Losses {
+  const { replicas } = placement;
+  const perClientCentre = listClientCentres(placement).map((dc) => {
     const { nodes, primaries, perDc } = computeQuorumNeedInCentre(replicas, dc, write, "write");
     // A write at ANY has one copy, which may be a hint.
     const copies = Math.max(1, nodes, primaries, sumRequiredNodes(perDc));
@@ -411,12 +418,13 @@ function countCentresHolding(replicas: ByCentre, copies: number): number {
  * so only the primaries are certain to overlap (PR + PW > N).
  */
 export function quorumsAlwaysOverlap(
-  replicas: ByCentre,
+  placement: Placement,
   { read, write, sloppy }: Pick<MeasuredCluster, "read" | "write"> & { readonly sloppy?: boolean },
 ): boolean {
+  const { replicas } = placement;
   if (sloppy === true)
     return (read.primaries ?? 0) + (write.primaries ?? 0) > sumCentreCounts(replicas);
-  const perClientCentre = listClientCentres(replicas);
+  const perClientCentre = listClientCentres(placement);
   const writes = perClientCentre.map((dc) =>
     computeQuorumNeedInCentre(replicas, dc, write, "write"),
   );
@@ -438,10 +446,10 @@ export function quorumsAlwaysOverlap(
 }
 
 export function computePromises(cluster: MeasuredCluster): StorePromises {
-  const { conflicts, replicas, sloppy, write } = cluster;
+  const { conflicts, sloppy, write } = cluster;
   if (conflicts === "linearizable") return { hasFreshReads: true, keepsWrites: true };
   return {
-    hasFreshReads: quorumsAlwaysOverlap(replicas, cluster),
+    hasFreshReads: quorumsAlwaysOverlap(cluster, cluster),
     // If nodes suspect each other under load, the only copies of such a write may be hints.
     keepsWrites: !sloppy && write.level !== "ANY",
     isOrderedByClocks: conflicts === "lww",
@@ -473,12 +481,17 @@ function listEvenNodes(counts: ByCentre): RingNode[] {
   return centres.map((dc, i) => ({ id: `n${i + 1}`, capacity: 1, rack: `rack${i + 1}`, dc }));
 }
 
-// Clients are distributed evenly over the C data centres that have replicas: client i is in data
-// centre i mod C. Each client prefers nodes in its data centre.
+// Clients are distributed evenly over their C data centres: client i is in data centre i mod C.
+// Each client prefers nodes in its data centre.
 
-/** Returns the data centres that have clients, which are those with at least one replica. */
-export function listClientCentres(replicas: ByCentre): string[] {
-  return Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
+export function listClientCentres({ replicas, clientCentres }: Placement): readonly string[] {
+  return clientCentres ?? Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
+}
+
+/** Leaves out a list of all data centres, so that it gives the same run as no list. */
+export function toClientCentres(given: readonly string[] | undefined, replicas: ByCentre) {
+  const isAll = given?.toSorted().join() === listClientCentres({ replicas }).toSorted().join();
+  return given === undefined || isAll ? {} : { clientCentres: given };
 }
 
 function countClientsPerCentre(

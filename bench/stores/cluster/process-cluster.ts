@@ -15,6 +15,7 @@ import type { RingNode } from "../../../cluster/ring/nodes.ts";
 import { divideCacheBytes } from "../../../cluster/server/cache-budget.ts";
 import type { NodeConfig } from "../../../cluster/server/node-config.ts";
 import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
+import type { Wan } from "../../../cluster/transport/wan.ts";
 import { listRocksdbFiles } from "../../../engines/drivers/rocksdb-files.ts";
 import type { EngineOptions } from "../../../engines/engine.ts";
 import { toAbsoluteEngine } from "../../../engines/registry.ts";
@@ -64,6 +65,7 @@ export interface ProcessClusterLayout {
   readonly delayMs: number;
   /** One-way delay between data centres in milliseconds. Default: none. */
   readonly wanMs?: number;
+  readonly wanPairsMs?: Wan["wanPairsMs"];
   /** The switches of the same names in a node's settings. Default: as in the environment. */
   readonly hints?: boolean;
   readonly antiEntropy?: boolean;

@@ -18,6 +18,7 @@ import type { ClusterSpace } from "./cluster-space.ts";
 import {
   computePromises,
   formatClusterLabel,
+  listClientCentres,
   type MeasuredCluster,
   sumCentreCounts,
   toClusterSettings,
@@ -105,6 +106,7 @@ export function createRemoteClusterModule(
       const store = createExternalMeasuredStore({
         supports,
         oracle,
+        centres: listClientCentres({ ...cluster, replicas: keyspace.replicas }),
         clients: () =>
           connections.map(
             ({ client }) => new ClusterStoreClient(client, keyspace, requests, space),

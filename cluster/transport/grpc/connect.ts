@@ -8,7 +8,7 @@ import { ClusterError } from "../../errors.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
 import { decodeOwnership, encodeOwnership, type Ownership } from "../../ownership/ownership.ts";
 import type { Turns } from "../local.ts";
-import { findNodeCentre, WanNetwork } from "../wan.ts";
+import { findNodeCentre, type Wan, WanNetwork } from "../wan.ts";
 import { AdminClient } from "./admin-client.ts";
 import { createDialler, createTokenSecrets } from "./dial.ts";
 import { GrpcNetwork, type GrpcNetworkParts, splitAddress } from "./network.ts";
@@ -26,11 +26,10 @@ export interface ConnectOptions
   readonly onPeer?: GrpcNetworkParts["onPeer"];
 }
 
-export interface Connection {
+/** `Wan` has the artificial delays between the cluster's data centres, which are usually 0. */
+export interface Connection extends Wan {
   readonly client: ClusterClient;
   readonly keyspaces: readonly Keyspace[];
-  /** The artificial one-way delay between the cluster's data centres, in ms; 0 if it has none. */
-  readonly wanMs: number;
   /** The number of nodes on the ring when the client connected. */
   readonly nodes: number;
   /**
@@ -80,14 +79,14 @@ export async function connect(
       return network.connect(address);
     });
     const welcome = decodeWelcome(await welcomed.promise);
-    const { ownership, keyspaces, isReadOnly, wanMs } = welcome;
+    const { ownership, keyspaces, isReadOnly, ...delays } = welcome;
     const { cluster, ring } = ownership;
     // From now on accept only this cluster, because another may later run at the same addresses.
     self.cluster = cluster;
     const wan = createClientWan({ ...runtime, network }, welcome, rest.dc);
     const client = new ClusterClient(
       { ...runtime, network: wan ?? network },
-      scaleTimeouts({ ...rest, cluster, ring, keyspaces, isReadOnly }, wanMs),
+      scaleTimeouts({ ...rest, cluster, ring, keyspaces, isReadOnly }, delays.wanMs),
     );
     client.useOwnership(ownership);
     const close = (): void => {
@@ -109,7 +108,7 @@ export async function connect(
       });
     };
     const nodes = ring.nodes.length;
-    return { client, keyspaces, nodes, wanMs, findUnreachableNodes, createAdminClients, close };
+    return { client, keyspaces, nodes, ...delays, findUnreachableNodes, createAdminClients, close };
   } catch (error) {
     network.close();
     throw error;
@@ -119,12 +118,12 @@ export async function connect(
 /** Returns undefined if nothing is delayed: a client without a data centre is near every node. */
 function createClientWan(
   runtime: ClientRuntime,
-  { ownership, wanMs }: Welcome,
+  { ownership, wanMs, wanPairsMs }: Welcome,
   dc: string | undefined,
 ): WanNetwork | undefined {
   if (wanMs === 0 || dc === undefined) return undefined;
   const findCentre = (node: string) => findNodeCentre(ownership, node);
-  return new WanNetwork({ ...runtime, wanMs, dc, isClient: true, findCentre });
+  return new WanNetwork({ ...runtime, wanMs, wanPairsMs, dc, isClient: true, findCentre });
 }
 
 async function connectToAny(
@@ -202,13 +201,11 @@ export async function fetchClusterLayout(
 /**
  * A node's first message to a client: everything the client needs to choose coordinators itself.
  */
-interface Welcome {
+interface Welcome extends Wan {
   readonly ownership: Ownership;
   readonly keyspaces: readonly Keyspace[];
   /** Whether the client may only read. */
   readonly isReadOnly: boolean;
-  /** The node's setting of this name. */
-  readonly wanMs: number;
 }
 
 export function encodeWelcome({ ownership, ...rest }: Welcome): string {
@@ -218,12 +215,13 @@ export function encodeWelcome({ ownership, ...rest }: Welcome): string {
 /** @throws ClusterError CLUSTER_MESSAGE for text from another program or version */
 function decodeWelcome(text: string): Welcome {
   try {
-    const { ownership, keyspaces, isReadOnly, wanMs } = JSON.parse(text);
+    const { ownership, keyspaces, isReadOnly, wanMs, wanPairsMs } = JSON.parse(text);
     if (!Number.isFinite(wanMs) || wanMs < 0) throw new Error(`invalid wanMs ${wanMs}`);
     return {
       ownership: decodeOwnership(ownership),
       isReadOnly,
       wanMs,
+      ...(wanPairsMs && { wanPairsMs }),
       keyspaces: keyspaces.map(createKeyspace),
     };
   } catch (error) {

@@ -18,11 +18,13 @@ export interface Latencies {
 }
 
 /** YCSB's name for an operation that consists of a read and an update. */
-const READ_MODIFY_WRITE = "READ-MODIFY-WRITE";
+export const READ_MODIFY_WRITE = "READ-MODIFY-WRITE";
+/** The write of an update that has first read its record, on a cluster or a database. */
+export const UPDATE_WRITE = "UPDATE-WRITE";
 /** Entries that are not requests of the workload: those of YCSB, and the expiries of a trace. */
 const NOT_REQUESTS: ReadonlySet<string> = new Set([
   ...["VERIFY", "CLEANUP", "SCAN-LATENCY-PER-RECORD"],
-  ...["EXPIRE", "EXPIRE-FAILED"],
+  ...["EXPIRE", "EXPIRE-FAILED", UPDATE_WRITE],
 ]);
 /** The suffix of the names under which YCSB reports failed operations. */
 const FAILED_SUFFIX = "-FAILED";
@@ -203,6 +205,11 @@ export function countMeasuredOperations({
 /** Whether this is one of YCSB's `-FAILED` entries. */
 export function isFailedOperationName(operation: string): boolean {
   return operation.endsWith(FAILED_SUFFIX);
+}
+
+/** Whether this entry has successful requests of the workload. */
+export function isRequestName(operation: string): boolean {
+  return !NOT_REQUESTS.has(operation) && !isFailedOperationName(operation);
 }
 
 /**

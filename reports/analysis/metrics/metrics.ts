@@ -32,6 +32,12 @@ import {
 import { getModelError } from "./model-error.ts";
 import { readOverheadFactor } from "./overhead.ts";
 import { countStepErrors, countStepWrites, findStep, listStepNames } from "./steps.ts";
+import {
+  computeSiblingShare,
+  countLostUpdates,
+  countLostWrites,
+  countSiblingReads,
+} from "./write-outcomes.ts";
 
 /** A `count` is a whole number, and a `number` may have a fraction. */
 export type MetricUnit =
@@ -383,7 +389,26 @@ export const ERRORS = define({
   limitsEachRun: true,
 });
 
-const OUTCOMES = [STALE_READS, AVAILABILITY, LOST_WRITES, ERRORS];
+export const LOST_UPDATES = define({
+  name: "lostUpdates",
+  title: "Lost updates",
+  unit: "count",
+  kind: "outcome",
+  read: (row) => countLostUpdates(row)?.count,
+  count: countLostUpdates,
+  limitsEachRun: true,
+});
+
+export const SIBLINGS = define({
+  name: "siblings",
+  title: "Reads with siblings",
+  unit: "share",
+  kind: "outcome",
+  read: computeSiblingShare,
+  count: countSiblingReads,
+});
+
+const OUTCOMES = [STALE_READS, AVAILABILITY, LOST_WRITES, LOST_UPDATES, SIBLINGS, ERRORS];
 
 const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { metrics }]) => {
   return Object.entries(metrics).map(([name, { unit }]) => {
@@ -552,17 +577,6 @@ const FORMATS: Readonly<Record<MetricUnit, (value: number) => string>> = {
 /** @param unit a `MetricUnit`; an unknown unit from a later release is formatted as a count */
 export function formatMetric(unit: string, value: number): string {
   return (Object.hasOwn(FORMATS, unit) ? FORMATS[unit as MetricUnit] : formatCount)(value);
-}
-
-/**
- * Counts lost writes. `gone` is the number of acknowledged writes of the run that the store lost.
- * Writes from before the measurement were acknowledged too, but only the lost ones among them
- * (`goneEarlier`) are known, so only those are added to the total.
- */
-function countLostWrites({ staleness }: Row): EventCount | undefined {
-  if (staleness?.gone === undefined) return undefined;
-  const { gone, goneEarlier = 0, writes } = staleness;
-  return { count: gone + goneEarlier, total: writes + goneEarlier };
 }
 
 /** Returns the p99 of all reads or all writes of the rows together. */

@@ -114,6 +114,20 @@ export function countRequiredReplies(
   return countReplicasForLevel(level ?? "", Object.values(replicas ?? { all: n }));
 }
 
+/** Whether the reads of two runs wait for the same replicas, and so do their writes. */
+export function waitForSameReplicas({ cluster: a }: Row, { cluster: b }: Row): boolean {
+  if (a === undefined || b === undefined || a.n !== b.n) return false;
+  return (["r", "w"] as const).every((quorum) => {
+    const count = countRequiredReplies(a, quorum);
+    if (count === undefined || count !== countRequiredReplies(b, quorum)) return false;
+    const levels = [a, b].map((it) => it.level ?? (quorum === "r" ? it.readLevel : it.writeLevel));
+    if (levels[0] === levels[1]) return true;
+    // A hint is enough for ANY, and the other levels say where the replicas must be.
+    const isSpecial = a.centres && count < a.n ? /^(ANY|LOCAL_|EACH_)/ : /^ANY/;
+    return !levels.some((level) => isSpecial.test(level ?? ""));
+  });
+}
+
 /**
  * Returns the number of replicas that a consistency level waits for.
  *

@@ -2,6 +2,8 @@
 // weighted by their shares of the requests.
 
 import type { Row } from "../../model/result.ts";
+import { splitByCentre } from "../metrics/centres.ts";
+import { READ_MODIFY_WRITE } from "../metrics/latencies.ts";
 import { findMetric, type Metric } from "../metrics/metrics.ts";
 import { hasSteps } from "../metrics/steps.ts";
 import { DEFAULT_MARGIN } from "../statistics/compare.ts";
@@ -29,24 +31,34 @@ export function computeWeightedLatencyNs(medians: RequestMedians): number {
 }
 
 /** Returns the reads' share of a run's requests, 0 to 1; undefined for a workload file's steps. */
-export function computeReadShare(row: Row): number | undefined {
+function computeReadShare(row: Row, writeNames: readonly string[]): number | undefined {
   const count = (names: readonly string[]) => {
     const entries = row.perOperation.filter(({ operation }) => names.includes(operation));
     return entries.reduce((sum, entry) => sum + entry.count, 0);
   };
   const reads = count(OPERATIONS_BY_SIDE.reads);
-  const writes = count(OPERATIONS_BY_SIDE.writes);
+  const writes = count(writeNames);
   return hasSteps(row) || reads + writes === 0 ? undefined : reads / (reads + writes);
 }
 
-/** Needs no histograms, which published results lack. Undefined if no latency was recorded. */
+/**
+ * Returns that of the slowest data centre; undefined if no latency was recorded. It needs no
+ * histograms, which published results lack.
+ */
 export function computeRowLatencyNs(row: Row): number | undefined {
-  const readShare = computeReadShare(row);
+  // A data centre records a read-modify-write as one operation, without its steps.
+  const writes = [...OPERATIONS_BY_SIDE.writes, READ_MODIFY_WRITE];
+  const medians = splitByCentre(row).flatMap((part) => weighMedians(part.row, writes) ?? []);
+  return medians.length > 0 ? Math.max(...medians) : weighMedians(row, OPERATIONS_BY_SIDE.writes);
+}
+
+function weighMedians(row: Row, writes: readonly string[]): number | undefined {
+  const readShare = computeReadShare(row, writes);
   if (readShare === undefined || row.latencyNs === undefined) return row.latencyNs?.p50;
   const findMedian = (names: readonly string[]) => findDominantLatency(row, names) ?? { p50: 0 };
   return computeWeightedLatencyNs({
     readLatencyNs: findMedian(OPERATIONS_BY_SIDE.reads),
-    writeLatencyNs: findMedian(OPERATIONS_BY_SIDE.writes),
+    writeLatencyNs: findMedian(writes),
     readShare,
   });
 }

@@ -2,6 +2,7 @@
 // lost no write. The terminal and the report name it if a result has no requirements.
 
 import { findExcessiveOmission } from "../left-out.ts";
+import { LOST_UPDATES } from "../metrics/metrics.ts";
 import { isOverloaded } from "../overload.ts";
 import type { Comparison } from "../statistics/compare.ts";
 import { RANKING_RUNS_MIN, rankGroups } from "../verdict.ts";
@@ -18,7 +19,7 @@ export interface FreshLeader {
   /** `only`: there is no runner-up. `unranked`: there are too few runs for a comparison. */
   readonly lead: "only" | "clear" | "tied" | "unranked";
   /** What the compared settings have in common. A safe one also survives the loss of a node. */
-  readonly criterion: "fresh" | "fresh and durable" | "safe";
+  readonly criterion: "fresh" | "fresh and durable" | "keeps updates" | "safe";
   /** The fastest setting overall, if that is another one. */
   readonly faster: QuorumLine | undefined;
   /** The comparisons with the settings that may be as fast. */
@@ -33,6 +34,19 @@ export function countLostWrites({ rows }: QuorumLine): number {
 
 export function isClean(line: QuorumLine): boolean {
   return guaranteesFreshReads(line.rows) && countLostWrites(line) === 0;
+}
+
+export function countLostUpdates({ rows }: QuorumLine): number {
+  return rows.reduce((sum, row) => sum + (LOST_UPDATES.read(row) ?? 0), 0);
+}
+
+/** Whether the setting lost updates that another of the conflict policies kept. */
+function isOutdoneByPolicy(line: QuorumLine, others: readonly QuorumLine[]): boolean {
+  const getPolicy = ({ rows: [row] }: QuorumLine) => row!.cluster?.conflicts;
+  const isSafer = (other: QuorumLine) => {
+    return getPolicy(other) !== getPolicy(line) && countLostUpdates(other) === 0;
+  };
+  return countLostUpdates(line) > 0 && others.some(isSafer);
 }
 
 function isSafe({ rows: [row] }: QuorumLine): boolean {
@@ -61,7 +75,9 @@ export function findFreshLeader(
       .filter(({ rows }) => rows === group.rows)
       .map((line) => ({ ...line, line, group }));
   });
-  const clean = sorted.filter(isClean);
+  const fresh = sorted.filter(isClean);
+  const clean = fresh.filter(({ line }) => !isOutdoneByPolicy(line, fresh));
+  const plain = clean.length < fresh.length ? "keeps updates" : "fresh";
   const safe = prefersSafe ? clean.filter(isSafe) : [];
   const [fastestClean, ...otherClean] = safe.length > 0 ? safe : clean;
   if (fastestClean === undefined) return undefined;
@@ -82,7 +98,7 @@ export function findFreshLeader(
     runnerUp: otherClean[0]?.line,
     margin: otherClean[0] && ranking.compare(fastestClean.group, otherClean[0].group),
     lead: otherClean.length === 0 ? "only" : isRanked ? rankedLead : "unranked",
-    criterion: safe.length > 0 ? "safe" : hasLostWrites ? "fresh and durable" : "fresh",
+    criterion: safe.length > 0 ? "safe" : hasLostWrites ? "fresh and durable" : plain,
     faster: isFaster ? fastest.line : undefined,
     ties,
     hasTooFewRuns: !isRanked && sorted.length > 1,

@@ -1,5 +1,5 @@
 // Finds the work of a simulated run that its cost profile does not price. A profile is fitted to
-// gets and puts of a few small records, without syncs (bench/methods/calibrate/).
+// gets and puts of a few small records (bench/methods/calibrate/).
 
 import { CALIBRATED_VALUE_BYTES, type UnmodelledWork } from "../../model/cost-profile.ts";
 import type { Row } from "../../model/result.ts";
@@ -15,7 +15,7 @@ const VALUE_BYTES_MAX = 1.1 * CALIBRATED_VALUE_BYTES;
 export function listUnmodelledWork(row: Row): UnmodelledWork[] {
   const { cluster, perOperation, storeCalls, records, meanValueBytes, cacheBytes } = row;
   if (cluster?.costProfile === undefined) return [];
-  const { valueBytesMax = row.valueBytes, writtenBytes, simulatedAs } = cluster.costProfile;
+  const { valueBytesMax = row.valueBytes, writtenBytes } = cluster.costProfile;
   const count = (name: string) => perOperation.find((each) => each.operation === name)?.count ?? 0;
   const estimatedBytes = (records + count("INSERT")) * (meanValueBytes ?? valueBytesMax);
   const dataBytes = cluster.n * (writtenBytes ?? estimatedBytes);
@@ -25,8 +25,6 @@ export function listUnmodelledWork(row: Row): UnmodelledWork[] {
     scans: count("SCAN") + (storeCalls?.scan ?? 0) > 0,
     "large values": valueBytesMax > VALUE_BYTES_MAX,
     "uncached data": hasCache && dataBytes > cacheBytes,
-    // A stand-in syncs its own log, which says nothing about the engine that it replaces.
-    "native syncs": simulatedAs !== undefined && syncsWrites(row),
   };
   return (Object.keys(found) as UnmodelledWork[]).filter((work) => found[work]);
 }

@@ -27,7 +27,8 @@ export function findNodeLossEffect({ cluster }: Row): NodeLossEffect | undefined
 
 function hasSpareReplica(cluster: ClusterSettings, required: number, level = ""): boolean {
   const { n, nodes, sloppy, replicas = { all: n } } = cluster;
-  const fewestInCentre = Math.min(...Object.values(replicas).filter((count) => count > 0));
+  const awaited = (level.startsWith("LOCAL_") && cluster.clientCentres) || Object.keys(replicas);
+  const fewestInCentre = Math.min(...awaited.flatMap((dc) => replicas[dc] || []));
   if (level === "LOCAL_ONE") return fewestInCentre > 1;
   if (level === "LOCAL_QUORUM" || level === "EACH_QUORUM") return fewestInCentre > 2;
   // In a sloppy quorum, any node can stand in for a replica.

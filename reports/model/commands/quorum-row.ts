@@ -13,6 +13,16 @@ const latenciesSchema = z.object({
   p99Interval: intervalSchema.optional(),
   /** The number of latencies. Earlier releases did not record it. */
   count: z.int().optional(),
+  /** The part of `p99` that round trips between data centres explain; absent if it is 0. */
+  linkNs: z.number().optional(),
+});
+const requestsSchema = z.object({
+  readLatencyNs: latenciesSchema,
+  /**
+   * It includes the read that the conflict policy or a read-modify-write needs, but not one that
+   * only merges the fields of a YCSB record.
+   */
+  writeLatencyNs: latenciesSchema,
 });
 /**
  * How stale the stale reads were: the time from the first missed write to the start of the read.
@@ -22,8 +32,12 @@ const failureToleranceSchema = z.object({ nodes: z.int(), centres: z.int() });
 
 const speedSchema = z.object({
   opsPerSec: z.number(),
-  readLatencyNs: latenciesSchema,
-  writeLatencyNs: latenciesSchema,
+  /** With clients in several data centres, each percentile is the highest of theirs. */
+  ...requestsSchema.shape,
+  /** The latencies of the clients in each data centre; absent if they are all in one. */
+  byCentre: z.record(z.string(), requestsSchema).optional(),
+  /** Present if updates read their record first: the `whole` update, and its `write` by itself. */
+  updateLatencyNs: z.object({ whole: latenciesSchema, write: latenciesSchema }).optional(),
   /** Present if a fixed rate was beyond capacity. Latencies then grow with the run's length. */
   overloaded: z.literal(true).optional(),
   /** Present if the run was too short, or had too few clients, to show whether it can keep up. */
@@ -55,6 +69,8 @@ const measuredRowSchema = z.object({
   /** Present if the quorum was given as consistency levels. */
   readLevel: z.string().optional(),
   writeLevel: z.string().optional(),
+  /** The conflict policy. A `linearizable` keyspace has only one setting, which is named QUORUM. */
+  conflicts: z.enum(["dvv", "vector-clock", "lww", "linearizable"]).optional(),
   /** Whether fallback nodes substitute for replicas that are down. */
   sloppy: z.boolean(),
   /** The injected faults, each as its kind and the affected nodes. */
@@ -84,9 +100,12 @@ const measuredRowSchema = z.object({
   readShare: z.number().optional(),
   /**
    * One entry for each loss in `--survive` that was measured: a separate run with the same load,
-   * after the nodes or data centres in `of` were killed and the others had detected that.
+   * after the nodes or data centres in `of` were killed and the others had detected that. If all
+   * clients ran there, they have moved to `standby`.
    */
-  duringLoss: z.array(speedSchema.extend({ of: z.array(z.string()) })).optional(),
+  duringLoss: z
+    .array(speedSchema.extend({ of: z.array(z.string()), standby: z.string().optional() }))
+    .optional(),
   /**
    * The fraction of reads that missed a write acknowledged before they began, from 0 to 1; null if
    * no read was checked.
@@ -146,6 +165,10 @@ const measuredRowSchema = z.object({
   predictedStaleFraction: z.number().nullable(),
   /** Number of writes that were missing at the end although no later write had observed them. */
   lostUpdates: z.int().nullable(),
+  /** Number of writes whose value was computed from a read. If it is 0, none could be lost. */
+  mergedWrites: z.int().optional(),
+  /** The fraction of reads that returned several versions; absent if the policy keeps only one. */
+  siblingReadFraction: z.number().optional(),
   /** The fraction of the time during which requests succeeded, from 0 to 1. */
   availability: z.number(),
   /** The copies of keys that reads have repaired; absent if read repair was off. */
@@ -156,14 +179,14 @@ const measuredRowSchema = z.object({
 
 export const quorumRowSchema = measuredRowSchema.extend({
   /**
-   * The client with which the setting qualifies, or comes closest. The other fields of a row are
-   * measured without digests and read repair, so a recommendation has the values in `client.row`.
+   * The client with which the setting qualifies, or comes closest. It differs from the client of
+   * the other fields only if that was too slow.
    */
   client: z
     .object({
       mode: readModeSchema,
       row: measuredRowSchema,
-      /** The run with digests and read repair, if that missed a requirement. */
+      /** The run with the client of the table, if that missed a requirement. */
       rejected: measuredRowSchema.optional(),
     })
     .optional(),

@@ -13,7 +13,7 @@ const adviceSchema = z.object({
   writeLevel: z.string().optional(),
 });
 
-/** The answer across engines and numbers of nodes, for one value of each other listed setting. */
+/** The answer across engines, policies and nodes, for one value of each other listed setting. */
 const sizingSchema = z.object({
   /** Those values, such as the workload. */
   factors: factorsSchema,
@@ -21,7 +21,12 @@ const sizingSchema = z.object({
   status: z.enum(["met", "undecided", "unmet"]),
   /** The recommended engine and its quorum; several if they differ by less than the error. */
   engines: z.array(
-    z.object({ engine: z.string(), advice: adviceSchema, readMode: readModeSchema.optional() }),
+    z.object({
+      engine: z.string(),
+      conflicts: z.string().optional(),
+      advice: adviceSchema,
+      readMode: readModeSchema.optional(),
+    }),
   ),
   /** The fewest nodes that meet the requirements; null if the measurements cannot show that. */
   nodes: z.int().nullable(),
@@ -33,7 +38,7 @@ const sizingSchema = z.object({
   confirm: z.array(z.string()).optional(),
 });
 
-/** Present with requirements and `--rate`, `--nodes` or several engines. */
+/** Present with requirements and `--rate`, `--nodes`, or several engines or conflict policies. */
 const sizingField = { sizing: z.array(sizingSchema).optional() };
 
 /** One setting, measured with its client and each fan-out. */
@@ -53,6 +58,10 @@ const sweepSchema = z.object({
   /** Latency model or file; null in real time. */
   latency: z.string().nullable(),
   workload: z.string(),
+  /** The cluster that was measured. The engine of a running cluster is not known. */
+  engine: z.string().optional(),
+  conflicts: z.string().optional(),
+  durability: z.string().optional(),
   seed: z.int(),
   /** Whether rows are missing or incomplete because of an interrupt or a failure. */
   partial: z.boolean(),
@@ -75,7 +84,7 @@ const sweepSchema = z.object({
    * With `--survive`: whether the recommended quorum's acknowledged writes survive each failure.
    */
   durable: z.boolean().optional(),
-  /** With `--survive`: the cheapest quorum that meets the requirements and `--durable`, or null. */
+  /** With `--survive`: the cheapest qualifying quorum that keeps its writes, or null. */
   durableAdvice: adviceSchema.nullable().optional(),
   /** For the setting of `advice`, or of `nearest` if that is only too slow. */
   fanOut: fanOutSchema.optional(),
@@ -89,6 +98,8 @@ const sweepSchema = z.object({
    */
   centres: z.record(z.string(), z.int()).optional(),
   wanMs: z.number().optional(),
+  /** The latency of each pair of data centres, if they differ. `wanMs` is then the longest. */
+  wanPairsMs: z.record(z.string(), z.number()).optional(),
   /** Why some settings were skipped. Without `--dc`, it is absent if none was. */
   leftOut: z.array(z.string()).optional(),
 });

@@ -36,6 +36,10 @@ export const clusterSchema = z.object({
   /** Number of nodes by data centre, and latency between centres; absent with a single centre. */
   centres: z.record(z.string(), z.int().positive()).optional(),
   wanMs: z.number().optional(),
+  /** The one-way latency of each pair, such as `eu-us`, if they differ. `wanMs` is the longest. */
+  wanPairsMs: z.record(z.string(), z.number()).optional(),
+  /** The data centres that had clients; absent if all with replicas had. */
+  clientCentres: z.array(z.string()).optional(),
   /**
    * The number of replicas per key and of clients in each data centre; absent with a single centre.
    */
@@ -119,6 +123,13 @@ export const stalenessSchema = z.object({
   writes: z.int().nonnegative(),
   /** Number of writes missed by a read that began after their acknowledgement. */
   writesMissed: z.int().nonnegative(),
+  /**
+   * Number of acknowledged writes whose value was computed from a read. Only such a write can
+   * overwrite an update that it has not seen. Earlier releases did not count this or the next.
+   */
+  mergedWrites: z.int().nonnegative().optional(),
+  /** Number of reads that returned several versions, which the application must merge. */
+  siblingReads: z.int().nonnegative().optional(),
   /**
    * Number of writes that were missing at the end, not counting those that a later write had
    * observed and so legitimately replaced.

@@ -2,6 +2,7 @@
 // against stale reads beside a short table. It is the first screen of a report that has only
 // clusters, and otherwise opens the section on clusters. section.ts has the full tables.
 
+import { LOST_UPDATES } from "../../analysis/metrics/metrics.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import {
   describeClient,
@@ -29,7 +30,7 @@ import { renderAlerts } from "../sections/notes-section.ts";
 import { createTradeoffChart, formatTradeoffCaption, listMissLabels } from "./chart.ts";
 import { listAdviceTiles, type QuorumHeadline, summarizeLeader, weighMedians } from "./headline.ts";
 import { describeClosedLoop } from "./level-grid.ts";
-import { buildSettingRow } from "./section.ts";
+import { buildSettingRow, formatLostUpdates } from "./section.ts";
 
 interface QuorumAnswer {
   readonly markup: Markup;
@@ -125,6 +126,7 @@ function renderAnswerBody(
   const isShared = new Set(quorumAdvice.map((each) => each.requirements.join())).size === 1;
   const chart = createTradeoffChart(candidates, isShared ? advice!.limits : {});
   const required = isShared ? `Required: ${advice!.requirements.join("; ")}.` : undefined;
+  const cluster = advice?.cluster === undefined ? "" : ` ${advice.cluster}`;
   const tradeoffs = quorumAdvice.length === 1 ? renderTradeoffs(candidates) : undefined;
   const stored = (answer?.about ?? []).filter((text) => {
     return text !== required && notes.every((note) => note.text !== text);
@@ -150,7 +152,7 @@ ${renderOverviewTable(candidates, headline)}</div>`;
   const beside = html`${renderDetail(rest.join(" "))}${tradeoffs}${renderAlerts(notes)}`;
   const markup = html`${headline && renderHeadline(sentence, headline.tiles, beside)}
 ${isList ? renderLines("reasons", stored) : undefined}
-${required && html`<p class="required">${required}${describeRate(result!)}</p>`}
+${required && html`<p class="required">${required}${describeRate(result!)}${cluster}</p>`}
 ${grid === undefined ? [overview, renderNote(closedLoop)] : [grid, panel]}
 ${renderDetails(details, answer?.others ?? [])}`;
   return { markup, charts: chart === undefined ? [] : [chart] };
@@ -213,13 +215,15 @@ function renderOverviewTable(
   const sorted = candidates.toSorted((a, b) => {
     return rank(a) - rank(b) || isStale(a) - isStale(b) || weighMedians(a) - weighMedians(b);
   });
+  const hasLostUpdates = candidates.some(({ line }) => line.rows.some(LOST_UPDATES.read));
   const rows = sorted.map((candidate) => {
     const labels = [describeClient(candidate) ?? [], listMissLabels(candidate)].flat().join(", ");
     const notes = html`${labels && html`<small>${labels}</small>`}
 ${renderProblemNote(candidate.line, SPEED_METRICS)}`;
-    return buildSettingRow(candidate, notes, formatValues(candidate));
+    const lost = hasLostUpdates ? [formatLostUpdates(candidate.line.rows)] : [];
+    return buildSettingRow(candidate, notes, [...formatValues(candidate), ...lost]);
   });
-  const head = ["Setting", ...VALUE_TITLES];
+  const head = ["Setting", ...VALUE_TITLES, ...(hasLostUpdates ? [LOST_UPDATES.title] : [])];
   return renderTable({ class: "quorums", id: "quorum-overview", head, rows });
 }
 
@@ -228,5 +232,6 @@ function renderStaleness(stale: WorstStaleness | undefined): Markup | string {
   const { percent, source } = stale;
   if (source === "observed" && percent > 0) return `${formatDigits(percent)} %`;
   const note = source === "partition" ? "in a partition" : source;
-  return html`${percent === 0 ? "none" : `${formatDigits(percent)} %`} <small>${note}</small>`;
+  const none = note === "guaranteed" ? "never" : "none";
+  return html`${percent === 0 ? none : `${formatDigits(percent)} %`} <small>${note}</small>`;
 }

@@ -15,6 +15,7 @@ const MISS_LABELS: Readonly<Record<MissKind, string>> = {
   staleness: "stale reads",
   survival: "fails in an outage",
   durability: "can lose writes",
+  "lost-updates": "can lose updates",
   overload: "overloaded",
   check: "the engine failed a check",
 };

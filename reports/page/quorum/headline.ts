@@ -46,7 +46,7 @@ function listClientTiles(best: QuorumCandidate): Tile[] {
   if (best.stale === undefined) return listTiles(best, describeClient(best));
   const { percent, source } = best.stale;
   const isGuaranteed = source === "guaranteed";
-  const none = isGuaranteed ? "None" : "None observed";
+  const none = isGuaranteed ? "Never" : "None observed";
   return listTiles(best, describeClient(best), {
     label: STALENESS_LABEL,
     value: percent === 0 ? none : `${formatDigits(percent)} %`,
@@ -135,7 +135,7 @@ function createStalenessTile({ line, stale }: QuorumCandidate): Tile {
   const percent = `${formatDigits(stale.percent)} %`;
   switch (stale.source) {
     case "guaranteed":
-      return { label, value: "None", note: `guaranteed; observed ${counts}` };
+      return { label, value: "Never", note: `guaranteed; observed ${counts}` };
     case "partition":
       return { label, value: percent, note: `in a partition; otherwise ${counts}` };
     case "predicted":

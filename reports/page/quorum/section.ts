@@ -4,7 +4,7 @@
 // run during a partition, and `gone` counts lost acknowledged writes.
 
 import type { Spread } from "../../analysis/groups.ts";
-import { LOST_WRITES } from "../../analysis/metrics/metrics.ts";
+import { LOST_UPDATES, LOST_WRITES, SIBLINGS } from "../../analysis/metrics/metrics.ts";
 import { type ShownMetric, sumMetric, summarizeMetric } from "../../analysis/metrics/summary.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { findQuorumOverlap } from "../../analysis/quorum/acknowledgements.ts";
@@ -31,6 +31,11 @@ import type { Latency, Row, Staleness } from "../../model/result.ts";
 import { formatRowFault, formatRowTarget } from "../../stored/conditions.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
 import { isExternalDatabase } from "../../text/names/store-names.ts";
+import {
+  buildCentreTable,
+  hasUnlikeCentres,
+  listCentreLatencies,
+} from "../../text/quorum/centre-table.ts";
 import { countOverwrittenUpdates, explainLostUpdates } from "../../text/quorum/lost-updates.ts";
 import {
   describeCostProfiles,
@@ -171,7 +176,11 @@ const LATENCY_COLUMNS: readonly MetricColumn[] = [
   ...createLatencyColumns("Read", QUORUM_READ_OPERATIONS, ["p50", "p99", "p999"]),
   ...createLatencyColumns("Write", QUORUM_WRITE_OPERATIONS, ["p50", "p99"]),
 ];
-const LOST_UPDATES = { read: countOverwrittenUpdates };
+const SIBLING_READS: MetricColumn = {
+  name: SIBLINGS.title,
+  read: (row) => SIBLINGS.read(row) || undefined,
+  format: (share) => formatPercentage(100 * share),
+};
 const STALENESS_P50: MetricColumn = {
   name: "Staleness, p50",
   read: fromStaleness((each) => each.behindMs?.p50),
@@ -270,7 +279,7 @@ export function renderQuorumSection(
 <p class="legend-text">Each cell shows the median over the runs, with the min–max range below it.
 Stale reads are pooled, and their range spans the 95 % confidence intervals. Losses are totals.
 A read is stale if it missed a write that was acknowledged before the read began.</p>
-${renderCostTable(candidates)}
+${renderCostTable(candidates)}${renderCentreTable(candidates)}
 ${[lostUpdates, describeCostProfiles(rows)].map(renderNote)}
 </div>${renderStalenessTable(candidates)}${chartMarkup}`;
   const panel = renderPanel("all-settings", "All settings", "latencies and staleness", markup);
@@ -324,6 +333,7 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
     STALENESS_P50,
     PARTITIONED_STALE_READS,
     PARTITIONED_STALENESS_P50,
+    SIBLING_READS,
   ].filter(({ read }) => {
     return lines.some(({ rows }) => rows.some((row) => read(row) !== undefined));
   });
@@ -332,8 +342,10 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
   const metricNames = [...costs.map(({ name }) => name), "Stale reads"];
   const hasLostWrites = lines.some(({ rows }) => sumMetric(rows, LOST_WRITES) > 0);
   const losses = {
-    "Lost updates": LOST_UPDATES,
-    ...(hasLostWrites && { "Lost writes": LOST_WRITES }),
+    [LOST_UPDATES.title]: formatLostUpdates,
+    ...(hasLostWrites && {
+      [LOST_WRITES.title]: (own: readonly Row[]) => formatCount(sumMetric(own, LOST_WRITES)),
+    }),
   };
   const after = [...(isPredicted ? ["Predicted"] : []), ...Object.keys(losses), AVAILABILITY.name];
   const head = ["Setting", ...metricNames, ...after, ...settings.map(({ name }) => name)];
@@ -355,7 +367,7 @@ function renderCostTable(candidates: readonly QuorumCandidate[]): Markup {
       ...costs.map((column) => renderMetricCell(line, column)),
       renderSpreadCell(stale, formatPercentage),
       ...(isPredicted ? [predictedText] : []),
-      ...Object.values(losses).map((metric) => formatCount(sumMetric(line.rows, metric))),
+      ...Object.values(losses).map((format) => format(line.rows)),
       renderMetricCell(line, AVAILABILITY),
       ...cells,
     ]);
@@ -368,6 +380,20 @@ function renderFailures({ rows, failed }: QuorumLine): Markup | undefined {
   const reasons = [...new Set(failed.map(({ failure }) => failure!))].join("; ");
   const count = `${failed.length} of ${rows.length + failed.length} runs failed`;
   return html`<small class="failed">${count}: ${reasons}</small>`;
+}
+
+/** A dash means that no write depended on a read, so that no update could be overwritten. */
+export function formatLostUpdates(rows: readonly Row[]): string {
+  if (rows.every((row) => LOST_UPDATES.read(row) === undefined)) return ABSENT;
+  return formatCount(sumMetric(rows, { read: countOverwrittenUpdates }));
+}
+
+function renderCentreTable(candidates: readonly QuorumCandidate[]): Markup | undefined {
+  const entries = candidates.flatMap(({ name, line: { rows } }) => {
+    return rows.some(hasUnlikeCentres) ? listCentreLatencies(name, rows) : [];
+  });
+  if (entries.length === 0) return undefined;
+  return renderTable({ class: "quorums", id: "centres", ...buildCentreTable(entries) });
 }
 
 function renderStalenessTable(candidates: readonly QuorumCandidate[]): Markup {

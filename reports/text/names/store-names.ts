@@ -9,6 +9,7 @@ import type { Subject } from "../../analysis/groups.ts";
 import { formatCountWithNoun, formatNames } from "../../format.ts";
 import type { ClusterSettings, Row } from "../../model/result.ts";
 import { getEngineLabel, getStore } from "../../stored/rows.ts";
+import { formatClientCentres, formatDistances } from "../../stored/topology.ts";
 import { abbreviateSettings, nameEngines } from "./engine-names.ts";
 
 /** One setting of a cluster, as it stands in a name. */
@@ -145,7 +146,8 @@ function listOtherSettings(cluster: ClusterSettings): (string | false | undefine
     cluster.digests !== undefined && (cluster.digests ? "digests" : "no digests"),
     layout.join("+"),
     sloppy && "sloppy",
-    wanMs !== undefined && `${wanMs} ms apart`,
+    wanMs !== undefined && `${formatDistances(cluster)} apart`,
+    formatClientCentres(cluster),
     cluster.latency,
     slow !== undefined && `slow ${slow}`,
   ];

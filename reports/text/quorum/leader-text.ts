@@ -1,7 +1,12 @@
 // States which quorum setting is the fastest without stale reads (analysis/quorum/leader.ts).
 
 import { computeLineLatencyNs, isContradictedByModel } from "../../analysis/quorum/candidates.ts";
-import { countLostWrites, type FreshLeader, isClean } from "../../analysis/quorum/leader.ts";
+import {
+  countLostUpdates,
+  countLostWrites,
+  type FreshLeader,
+  isClean,
+} from "../../analysis/quorum/leader.ts";
 import type { QuorumLine } from "../../analysis/quorum/quorums.ts";
 import { RANKING_RUNS_MIN } from "../../analysis/verdict.ts";
 import { formatCount, formatDigits, formatNanoseconds, joinWithConjunction } from "../../format.ts";
@@ -12,6 +17,7 @@ import { formatLineName } from "./names.ts";
 export const LEADER_CRITERIA: Readonly<Record<FreshLeader["criterion"], string>> = {
   fresh: "without stale reads",
   "fresh and durable": "without stale reads or lost writes",
+  "keeps updates": "without stale reads or lost updates",
   safe: "able to survive a lost node without stale reads or lost writes",
 };
 
@@ -44,6 +50,8 @@ export function describeFreshLeader(leader: FreshLeader, lines: readonly QuorumL
 function describeDrawbacks(line: QuorumLine): string {
   const stale = line.stale!.median;
   const lostWrites = countLostWrites(line);
+  const lostUpdates = countLostUpdates(line);
+  if (isClean(line) && lostUpdates > 0) return `it lost ${formatCount(lostUpdates)} updates`;
   if (isClean(line)) return "one lost node can stop it or lose its writes";
   if (stale === 0 && lostWrites === 0 && !isContradictedByModel(line))
     return "its reads may be stale";

@@ -8,7 +8,7 @@
 
 import type { ComparisonSet, Group } from "../../analysis/groups.ts";
 import { findExcessiveOmission } from "../../analysis/left-out.ts";
-import { findQuorumOverlap } from "../../analysis/quorum/acknowledgements.ts";
+import { findQuorumOverlap, waitForSameReplicas } from "../../analysis/quorum/acknowledgements.ts";
 import {
   compareLevels,
   findLatencyExclusion,
@@ -25,13 +25,13 @@ import { geometricMean } from "../../analysis/statistics/ranking.ts";
 import { RANKING_RUNS_MIN } from "../../analysis/verdict.ts";
 import {
   formatDigits,
-  formatDuration,
   formatNames,
   formatSharePercent,
   joinWithConjunction,
 } from "../../format.ts";
 import type { Row } from "../../model/result.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
+import { formatDistances } from "../../stored/topology.ts";
 import { nameSetting } from "../advice.ts";
 import { EQUIVALENT, formatInterval, WITHIN_MODEL_ERROR } from "../comparison-text.ts";
 import { isExternalDatabase } from "../names/store-names.ts";
@@ -92,6 +92,8 @@ function describeSteps(sections: readonly Section[], stated: Set<string>): strin
     });
     if (comparisons.length === 0) return [];
     const [before, after] = [from, to].map((level) => listRows(lines, level)) as [Row[], Row[]];
+    if ([...before, ...after].every((row) => waitForSameReplicas(row, before[0]!)))
+      return [`${to} is the same setting as ${from}, because both wait for the same replicas.`];
     const benefits = listBenefits(from, before, after).filter(({ kind }) => {
       return !stated.has(`${to} ${kind}`) && stated.add(`${to} ${kind}`);
     });
@@ -277,7 +279,7 @@ function describeNetwork(rows: readonly Row[]): string[] {
     }
     if (target !== "processes") return [];
     if (wanMs) {
-      const delay = formatDuration(wanMs);
+      const delay = formatDistances(cluster!);
       return [`These nodes share one machine, with ${delay} added between data centres.`];
     }
     return ["These nodes share one machine.", `To simulate a distance, run ${WAN_EXAMPLE}.`];

@@ -66,8 +66,9 @@ function recommend(lines: readonly QuorumLine[]): string {
   return `${advice}${excluded.length === 0 ? "" : ` Not compared: ${formatNames(excluded)}.`}`;
 }
 
-function describeFastest({ line, runnerUp, margin, lead, ties }: FreshLeader): string {
-  const among = "among the settings without stale reads";
+function describeFastest({ line, runnerUp, margin, lead, ties, criterion }: FreshLeader): string {
+  const updates = criterion === "keeps updates" ? " or lost updates" : "";
+  const among = `among the settings without stale reads${updates}`;
   const { name } = line.subject;
   if (runnerUp === undefined)
     return `Recommended: ${name}, the only candidate ${among}.${describeLoss(line)}`;

@@ -5,9 +5,9 @@ import { getRowRate } from "../../analysis/metrics/latencies.ts";
 import type { Metric } from "../../analysis/metrics/metrics.ts";
 import { getModelError } from "../../analysis/metrics/model-error.ts";
 import { isOverloaded } from "../../analysis/overload.ts";
-import { listUnmodelledWork, syncsWrites } from "../../analysis/quorum/model-limits.ts";
+import { listUnmodelledWork } from "../../analysis/quorum/model-limits.ts";
 import { isSimulatedWithoutCosts } from "../../analysis/validity.ts";
-import { joinWithConjunction } from "../../format.ts";
+import { formatNanoseconds, joinWithConjunction } from "../../format.ts";
 import {
   CALIBRATED_VALUE_BYTES,
   type ModelError,
@@ -77,19 +77,22 @@ export function describeCostProfiles(rows: readonly Row[]): string | undefined {
   }
   const error = (key: keyof ModelError) => formatErrorRange(used, key);
   const isIndependent = used.every(({ independentError }) => independentError !== undefined);
-  const accuracy = rows.some((row) => row.cluster?.costProfile && syncsWrites(row))
-    ? "its error with syncs is unknown"
-    : `median error${origin && " there"}${isIndependent ? ", in independent cases" : ""}: ` +
-      `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}`;
+  const accuracy =
+    `median error${origin && " there"}${isIndependent ? ", in independent cases" : ""}: ` +
+    `throughput ${error("throughput")}, p50 ${error("p50")}, p99 ${error("p99")}`;
   const omitted = "compactions and data beyond the cache";
-  return `${intro} (${accuracy}). The model leaves out ${omitted}.${standIns}`;
+  const syncsUs = used.flatMap(({ syncUs }) => syncUs ?? []);
+  const syncs =
+    syncsUs.length === 0
+      ? ""
+      : `takes ${formatNanoseconds(1000 * Math.max(...syncsUs))} for a sync, and `;
+  return `${intro} (${accuracy}). The model ${syncs}leaves out ${omitted}.${standIns}`;
 }
 
 const WORK_NAMES: Readonly<Record<UnmodelledWork, string>> = {
   scans: "scans",
   "large values": `values above ${CALIBRATED_VALUE_BYTES / 1000} kB`,
   "uncached data": "data beyond the cache",
-  "native syncs": "the syncs of an engine that cannot run in virtual time",
 };
 
 /** Returns a clause to follow "because". */

@@ -49,6 +49,8 @@ export function warnOfStaleness(runs: readonly NamedRow[], by: MeasuredBy): stri
 function warnOfZeroDistance({ cluster, target }: Row, by: MeasuredBy): string | undefined {
   // An existing cluster has real latencies between its data centres.
   if (target !== "sim" && target !== "processes") return undefined;
+  // `quorum` demands a distance, so there a 0 is the user's own.
+  if (by.command === "quorum") return undefined;
   if (cluster!.centres === undefined || cluster!.wanMs !== undefined) return undefined;
   const fix = advise(by, (name) => ` Set the one-way latency, as in ${name("wan", "40ms")}.`);
   return `The data centres are 0 ms apart, so latency and staleness are underestimated.${fix}`;

@@ -107,7 +107,7 @@ const INVALID_VALUES: readonly Case[] = [
   ["engines --records", 64, "--records <n> requires a value"],
   ["engines --operations -1", 64, '--operations "-1" must be at least 1'],
   ["engines --max-time 2", 64, "it is now called --time"],
-  ["engines --reads ONE", 64, "it is now called --read-level"],
+  ["engines --reads ONE", 64, "for a level, use --read-level"],
   ["engines --clients 0", 64, '--clients "0"', "at most 1000000"],
   ["engines --rate -1", 64, '--rate "-1" must be at least'],
   ["engines --time -0.5s", 64, '--time "-0.5s" must be at least'],

@@ -88,6 +88,6 @@ test("a row has the error of independent cases, unless its own calibration was w
   const error = { throughput: 0.01, p50: 0.01, p99: 0.9 };
   expect(describeProfile("a", makeCostProfile({ error }))).toMatchObject({
     error,
-    independentError: { throughput: 0.15, p50: 0.12, p99: 0.9 },
+    independentError: { throughput: 0.22, p50: 0.14, p99: 0.9 },
   });
 });

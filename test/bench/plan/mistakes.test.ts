@@ -44,7 +44,7 @@ test.each<[string[], string]>([
   // Units and numbers.
   [
     [WORKLOAD_A, "cluster: {nodes: {eu: 1, us: 1}, wan: 40}"],
-    "2:39: expected a duration with a unit, such as 200ms, 5s, 2min or 1h",
+    "2:39: expected a time such as 40ms, or one for each pair of data centres",
   ],
   [
     [WORKLOAD_A, "cluster: {wan: 40secz}"],
@@ -196,7 +196,7 @@ test.each<[string[], string]>([
     "2:16: WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}",
   ],
   [
-    [WORKLOAD_A, "keyspace: {conflicts: linearizable}"],
+    [WORKLOAD_A, "keyspace: {conflicts: linearizable}", "durability: os"],
     "2:23: a linearizable keyspace requires durability group or sync, so that votes survive",
   ],
   [

@@ -287,6 +287,7 @@ test("a run across data centres is serialised as in existing journals", async ()
     "target: sim",
     "engine: memory",
     "cluster: {nodes: {eu: 3, us: 3}, wan: 40ms, costs: none}",
+    "durability: os",
     "keyspace: {conflicts: lww}",
     "consistency: LOCAL_QUORUM",
     "workload: {name: write-read, records: 300, operations: 2k, value: 100}",

@@ -45,7 +45,7 @@ test("rows record whether the log was mapped, and a report that mixes both warns
 test.each([
   [`${FILL} --value 10000`, false],
   [`${FILL} --durability group`, false],
-  ["--nodes 3 --suite ycsb --benchmarks workloada", canMap],
+  ["--nodes 3 --suite ycsb --benchmarks workloada --durability os", canMap],
 ])(
   "with %s, logMapped reflects the actual run, not what the machine supports",
   async (flags, expected) => {

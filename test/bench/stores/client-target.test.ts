@@ -145,7 +145,7 @@ async function runOperation(target: Target, operation: Operation): Promise<Outco
       outcome = target.fail(0, operation, error);
     }
   }
-  target.finish(0, operation, outcome, 0, 0, 1);
+  target.finish(0, operation, outcome, 0, 0, systemClock.now());
   return outcome;
 }
 

@@ -13,6 +13,7 @@ import { withLaterSeed } from "../../../plan/later-seeds.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { listCoreWorkloadNotes } from "../../../plan/sequence.ts";
 import { checkColdCacheSupport } from "../../../run/stores/cold.ts";
+import { toLevelFlags } from "../../../spec/cluster-fields.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
 import { checkCores, parseUnlabelledVariant } from "../../../spec/engine-list.ts";
 import type { Spec } from "../../../spec/fields.ts";
@@ -76,7 +77,9 @@ export function planYcsb(
   const texts = readPropertyTexts(spec);
   const combined = combineFlags(spec, isList).map(({ flags, differing }) => {
     const resolved = resolveSpecProperties(flags, texts, explainProperty);
-    return { spec: flags, differing, resolved };
+    const warnings = [...resolved.warnings];
+    const levels = toLevelFlags(resolved.levels, flags, { warn: (line) => warnings.push(line) });
+    return { spec: { ...flags, ...levels }, differing, resolved: { ...resolved, warnings } };
   });
   const first = combined[0]!;
   checkFolder("--dir", spec.dir);
@@ -86,7 +89,7 @@ export function planYcsb(
     const workload = new CoreWorkload(resolved, options);
     const part = readPart(phase, spec, workload.name, resolved);
     return {
-      run: { ...getSingleRun(part), engineSettings: variant?.settings ?? {} },
+      run: { ...getSingleRun(part, findTargetKind(spec)), engineSettings: variant?.settings ?? {} },
       combination: getSingleCombination(part),
       spec,
       part,

@@ -7,6 +7,7 @@ import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { type Document, parseDocument } from "yaml";
 import { createKeyspace } from "../../../../cluster/keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../../../../cluster/node-defaults.ts";
 import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
 import { createAutoscale } from "../../../../cluster/ownership/autoscale-settings.ts";
 import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
@@ -61,9 +62,10 @@ interface NodeFile {
 
 /** All replicas share one power supply, so a write is safe only if it is synced. */
 export function chooseDurability({ supports }: EngineModule): Durability {
-  return supports.durability.includes("sync") && !supports.durability.includes("group")
+  const { durability } = CLUSTER_DEFAULTS;
+  return supports.durability.includes("sync") && !supports.durability.includes(durability)
     ? "sync"
-    : "group";
+    : durability;
 }
 
 export function markDurabilityChosen(dir: string): void {

@@ -5,7 +5,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { Command, Option } from "commander";
-import type { ConflictMode } from "../../../../cluster/keyspace.ts";
+import { CONFLICT_MODES } from "../../../../cluster/keyspace.ts";
+import { CLUSTER_DEFAULTS } from "../../../../cluster/node-defaults.ts";
 import { checkNodeEngine } from "../../../../cluster/node-engine.ts";
 import { divideCacheBytes } from "../../../../cluster/server/cache-budget.ts";
 import type { LoopbackServer } from "../../../../cluster/server/routes.ts";
@@ -89,7 +90,6 @@ An existing cluster keeps its settings (DIR/ID/node.yaml), and saves or refuses
 each flag that differs. RINGBENCH_NODE_HINTS=off and
 RINGBENCH_NODE_ANTI_ENTROPY=off switch those off in a new cluster.`;
 
-const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;
 const NODES_MAX = 64;
 const DEFAULT_PORT = 7101;
@@ -120,14 +120,14 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     .option("--nodes <n>", "number of nodes (default: 3, or the total of --dc)")
     .option("--dc <name:n,...>", "nodes per data centre (default: all in dc1)")
     .option("--wan <time>", "one-way latency between data centres (default: 0)")
-    .option("--engine <name>", "storage engine of the nodes", "lsm")
+    .option("--engine <name>", "storage engine of the nodes", CLUSTER_DEFAULTS.engine)
     .requiredOption("--dir <dir>", "folder of the cluster; existing data is kept")
     .option(
       "--n <n>",
       "N: replicas per key in each data centre (default: 3, at most the node count)",
     )
     .option("--durability <level>", `${DURABILITIES.join(", ")} (default: group)`)
-    .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
+    .option("--conflicts <policy>", CONFLICT_MODES.join(", "), CLUSTER_DEFAULTS.conflicts)
     .option("--cache-bytes <bytes>", "cache of each of a node's four stores", "64MiB")
     .addOption(
       new Option("--node-cache-bytes <bytes>", "cache of all stores of a node together").conflicts(
@@ -164,7 +164,7 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   const smallestCentreSize = Math.min(...Object.values(nodes));
   const n =
     flags.n === undefined
-      ? Math.min(3, smallestCentreSize)
+      ? Math.min(CLUSTER_DEFAULTS.replicas, smallestCentreSize)
       : parseCount("--n", flags.n, { min: 1 });
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
@@ -172,7 +172,7 @@ function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   const durability = flags.durability !== undefined && {
     durability: parseChoice("durability", flags.durability, DURABILITIES),
   };
-  const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
+  const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICT_MODES);
   const { engine, settings } = parseUnlabelledVariant(normaliseFlag("engine", flags.engine));
   return {
     cluster: "ringbench",

@@ -11,6 +11,7 @@ import {
 } from "../../../methods/gate/alternation/run-length.ts";
 import type { MetricRequest } from "../../../methods/gate/verdict/metric-request.ts";
 import type { Spec } from "../../../spec/fields.ts";
+import { computeMeanBytes } from "../../../spec/value-size.ts";
 import { BUILT_IN_WORKLOADS } from "../../../spec/workload-source.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
@@ -57,5 +58,6 @@ function readDefaultStores(given: Spec): DefaultStores | undefined {
   const cacheBytes = Math.max(...part.cache);
   const hasSettings = "setting" in given || String(given.engines).includes("=");
   const isCacheFixed = hasSettings || "cache" in given || "cacheBytes" in given;
-  return { records: records[0]!, valueBytes: Math.min(...value), cacheBytes, isCacheFixed };
+  const valueBytes = Math.min(...value.map(computeMeanBytes));
+  return { records: records[0]!, valueBytes, cacheBytes, isCacheFixed };
 }

@@ -28,7 +28,8 @@ import {
 } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
 import { checkModeFlags, defineQuorumFlags, type QuorumFlags } from "./flags.ts";
-import { formatAnswers, formatOverview, formatSizings } from "./output.ts";
+import { formatAnswers, formatCentres, formatConditions, formatSizings } from "./output.ts";
+import { formatOverview } from "./overview.ts";
 import { printPrediction } from "./predict.ts";
 
 const EXIT_BY_STATUS = { met: Exit.ok, unmet: Exit.bad, undecided: Exit.inconclusive };
@@ -77,6 +78,7 @@ function measure(
         answers.map(chooseExitCode);
       return exit === Exit.ok ? (Math.max(Exit.ok, ...codes) as Exit) : exit;
     },
+    allowsErrors: ({ answers }) => answers.every(({ question }) => hasRequirements(question)),
     suggest: suggestAfterQuorum,
   });
 }
@@ -102,7 +104,15 @@ function formatOutcome(
     : [...refusals, ...describeHedging(answers), ...formatOverview(answers)];
   const gap = levels.length > 0 && answers.length === 1 && !isInGrid(answers[0]!) ? [""] : [];
   const single = sizings ? [] : answers.filter((findings) => !unsaid.includes(findings));
-  return [...formatAnswers(single, layout), ...gap, ...levels, ...closing];
+  const centres = sizings ? [] : formatCentres(unsaid, layout);
+  return [
+    ...formatConditions(answers, layout),
+    ...formatAnswers(single, layout),
+    ...gap,
+    ...levels,
+    ...centres,
+    ...closing,
+  ];
 }
 
 /** Whether a grid replaces the table of the settings, which shows what a requirement needs. */

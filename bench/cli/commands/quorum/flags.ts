@@ -14,12 +14,15 @@ Examples:
   $ ringbench quorum --engine hashlog,lsm --level ONE,QUORUM,ALL --target processes
   $ ringbench quorum --n 3 --latency lnkd-disk --p99 50 --staleness 0.001 --survive nodes=1
   $ ringbench quorum --engine lsm,rocksdb --workload workloada --rate 20k --nodes 3,6 --p99 20
-  $ ringbench quorum --dc eu,us --wan 40ms --nodes 3,6 --durability group --rate 20k --p99 200
-  $ ringbench quorum --latency wan
+  $ ringbench quorum --dc eu,us --wan 40ms --nodes 3,6 --rate 20k --p99 200
+  $ ringbench quorum --reads 70% --rewrites 30% --value 200..4kB --conflicts lww,dvv,linearizable
+  $ ringbench quorum --dc main:3,standby:3 --wan 35ms --client-dc main --p99 20
+  $ ringbench quorum --dc a:3,b:3,c:3 --wan a-b:2ms,a-c:70ms,b-c:70ms --level QUORUM
+  $ ringbench quorum --latency wan --conflicts lww --repair off
   $ ringbench quorum --slow 4 --hedge off,on --rate 5k --p99 20
   $ ringbench quorum --n 5 --target process --engine lsm --workload workloada --out results/quorum
   $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --staleness 0 --survive dc=1
-  $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --survive dc=1 --survive nodes=2 --durable
+  $ ringbench quorum --dc eu:3,us:3,ap:3 --wan 40ms --survive dc=1 --survive nodes=2
   $ ringbench quorum --dc eu:3,us:3 --wan 40ms --read-level LOCAL_QUORUM --write-level EACH_QUORUM
   $ ringbench quorum --dc eu:1,us:1,ap:1 --wan 40ms --staleness 0 --target processes
   $ ringbench quorum --target 10.0.0.1:7101 --tls ca.pem,alice.pem,alice-key.pem
@@ -29,11 +32,10 @@ Examples:
   $ ringbench quorum --predict --latency measured.csv --seed 7
 
 Real nodes are measured at every R and W, in virtual time unless --target is set. Stale reads are
-counted, and shown next to the model's prediction where nodes hardly queue.
-With --dc, clients run in every data centre, and consistency levels replace R and W; pairs of
-levels that cannot be the best are skipped.
+counted; with --repair off, they are shown next to a prediction where nodes hardly queue.
+With --dc, consistency levels replace R and W; pairs of levels that cannot be the best are skipped.
 Lists of values, such as --clients 16,64, produce one recommendation for each combination;
-lists of engines and nodes are compared instead, and --costs then takes a list of files.
+lists of engines, policies and nodes are compared instead, and --costs takes a list of files.
 How to choose: docs/guides/quorums.md.
 The models: docs/concepts/node-costs.md and docs/concepts/pbs.md.
 

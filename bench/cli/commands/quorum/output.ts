@@ -2,7 +2,7 @@
 // the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
 import { formatProperties } from "../../../../reports/analysis/properties.ts";
-import { formatCommand, formatNanoseconds } from "../../../../reports/format.ts";
+import { formatCommand } from "../../../../reports/format.ts";
 import { toSingleLine } from "../../../../reports/text/layout/plain-text.ts";
 import { formatTable, type TextLine } from "../../../../reports/text/layout/table.ts";
 import {
@@ -10,33 +10,32 @@ import {
   splitSentences,
   wrapText,
 } from "../../../../reports/text/layout/wrap.ts";
-import { getRecommendedValues, isDurable } from "../../../methods/quorum/advice.ts";
 import {
-  describeRequirements,
-  describeShortfalls,
-  formatQuorumName,
-  formatWithClient,
-} from "../../../methods/quorum/answer/answer.ts";
+  buildCentreTable,
+  hasUnlikeCentres,
+} from "../../../../reports/text/quorum/centre-table.ts";
+import { getRecommendedValues } from "../../../methods/quorum/advice.ts";
+import { describeRequirements, formatQuorumName } from "../../../methods/quorum/answer/answer.ts";
 import { describeHedging } from "../../../methods/quorum/answer/hedging.ts";
 import {
   formatModeOption,
   hasOwnClient,
+  isDefaultMode,
   nameClient,
   nameOmissions,
 } from "../../../methods/quorum/answer/read-mode.ts";
 import { formatSizing } from "../../../methods/quorum/answer/result.ts";
+import { describeShortfalls } from "../../../methods/quorum/answer/shortfalls.ts";
 import type { Sizing } from "../../../methods/quorum/answer/sizing.ts";
-import { summarizeOutage } from "../../../methods/quorum/answer/stored-advice.ts";
 import { listTradeoffs } from "../../../methods/quorum/answer/tradeoffs.ts";
 import {
+  describeCluster,
   type Findings,
   formatQuestionLabel,
-  hasRequirements,
 } from "../../../methods/quorum/findings.ts";
 import type { TableOptions } from "../../terminal/column-omissions.ts";
+import { formatOverview } from "./overview.ts";
 import { formatSettingTables, formatTradeoffs, listMisses, type SettingTable } from "./table.ts";
-
-const QUORUM_HINT = "For a recommendation, add limits: --p99 MS --staleness P --survive nodes=1";
 
 /** Formats the table and the answer of each question. */
 export function formatAnswers(answers: readonly Findings[], layout: TableOptions): TextLine[] {
@@ -60,9 +59,9 @@ function formatAnswer(
 
 /** Returns a line for each different workload that has properties to state. */
 function describeWorkloads(answers: readonly Findings[], { width }: TableOptions): TextLine[] {
-  const lines = answers.flatMap(({ question: { source }, survey }) => {
+  const lines = answers.flatMap(({ question: { source, run }, survey }) => {
     const decidingProperties = survey.listRuns()[0]?.row.decidingProperties;
-    const text = formatProperties({ properties: source.properties, decidingProperties });
+    const text = formatProperties({ properties: run.workload.properties, decidingProperties });
     return text === "" ? [] : [`Workload ${source.name}: ${text}.`];
   });
   return [...new Set(lines)].flatMap((line) => wrapText(line, width));
@@ -71,14 +70,51 @@ function describeWorkloads(answers: readonly Findings[], { width }: TableOptions
 function formatAllMeasurements(answers: readonly Findings[], layout: TableOptions): TextLine[][] {
   const tables = answers.map(({ question, survey, advice, answer }): SettingTable => {
     const runs = survey.listRuns().map(({ row }) => row);
-    if (advice === undefined) return { rows: survey.summarize(true), runs };
+    const required = question.requirements;
+    if (advice === undefined) return { rows: survey.summarize(true), runs, required };
     const rows = advice.checked.map(({ row }) => row);
-    if (answer === undefined) return { rows, runs };
-    const misses = layout.isVerbose ? undefined : listMisses(advice, question.requirements);
-    return { rows, runs, recommended: advice.best, misses };
+    if (answer === undefined) return { rows, runs, required };
+    const misses = layout.isVerbose ? undefined : listMisses(advice, required);
+    return { rows, runs, required, recommended: advice.best, misses };
   });
   const lines = formatSettingTables(tables, layout);
-  return answers.map((findings, i) => formatMeasurements(findings, lines[i]!, layout));
+  return answers.map((findings, i) => {
+    const centres = formatCentres([findings], layout);
+    const table = [...lines[i]!, ...(centres.length > 0 ? ["", ...centres] : [])];
+    return formatMeasurements(findings, table, layout);
+  });
+}
+
+/** Names the cluster, and says what the latency of its writes includes. */
+export function formatConditions(answers: readonly Findings[], { width }: TableOptions) {
+  const rows = answers.flatMap(({ survey }) => survey.summarize().slice(0, 1));
+  const policies = new Set(rows.flatMap((row) => (row.updateLatencyNs ? row.conflicts! : [])));
+  const reads = [...policies].map((policy) => {
+    return policy === "lww"
+      ? "Under lww, an update first reads its record to merge a field, and only its write counts."
+      : `Under ${policy}, a write first reads its record, and its latency includes that read.`;
+  });
+  return [describeCluster(answers), ...reads].flatMap((line) => wrapText(line, width));
+}
+
+/** Without `isVerbose`, only the answers are shown, and only if their data centres differ. */
+export function formatCentres(answers: readonly Findings[], layout: TableOptions): TextLine[] {
+  const entries = answers.flatMap(({ question, survey, advice, answer }) => {
+    if (!layout.isVerbose && !survey.listRuns().some(({ row }) => hasUnlikeCentres(row))) return [];
+    const chosen = answer && !layout.isVerbose && (advice?.best ?? advice?.nearest?.row);
+    const label = answers.length > 1 ? `${formatQuestionLabel(question)}, ` : "";
+    return (chosen ? [chosen] : survey.summarize(true)).flatMap((row) => {
+      const { byCentre = {}, hasSteps } = getRecommendedValues(row);
+      return Object.entries(byCentre).map(([centre, own]) => {
+        const { readLatencyNs: read, writeLatencyNs: write } = own;
+        const requests: Record<string, typeof read> = hasSteps ? { step: read } : { read, write };
+        return { name: label + formatQuorumName(row), centre, requests };
+      });
+    });
+  });
+  if (entries.length === 0) return [];
+  const title = "By data centre; the other latencies are those of the slowest:";
+  return [title, ...formatTable(buildCentreTable(entries), layout.width)];
 }
 
 function formatMeasurements(
@@ -98,7 +134,6 @@ function formatMeasurements(
       `${reason}: too few for a recommendation`,
     ];
   }
-  const required = describeRequirements(question.requirements).join("; ");
   const mode = survey.getReadMode();
   const rows = advice.checked.map(({ row }) => row);
   const clientNotes = rows.filter(hasOwnClient).flatMap((row) => {
@@ -108,7 +143,7 @@ function formatMeasurements(
   const exception = clientNotes.length > 0 ? " unless noted" : "";
   const omissions = mode && nameOmissions(mode);
   const runsNote = `${describeRuns(findings)}${omissions ? `, ${omissions}${exception}` : ""}.`;
-  const title = [required && `Required: ${required}.`, runsNote];
+  const title = [formatRequired(findings), runsNote];
   const heading = wrapText(title.filter(Boolean).join(" "), width);
   if (answer !== undefined && !isVerbose) return [...heading, ...clientNotes, ...table];
   if (answer === undefined) return [...table, ...heading];
@@ -123,6 +158,12 @@ function formatMeasurements(
       : [];
   const details = [...opening, ...about, ...answer.others];
   return [...table, ...clientNotes, "", ...details.map(toSingleLine)];
+}
+
+/** Returns an empty string if nothing is required. */
+function formatRequired({ question }: Findings): string {
+  const required = describeRequirements(question.requirements).join("; ");
+  return required && `Required: ${required}.`;
 }
 
 function describeRuns({ question: { repeats }, survey }: Findings): string {
@@ -142,7 +183,9 @@ function listTradeoffLines(
   const mode = survey.getReadMode();
   return [
     ...formatTradeoffs(tradeoffs, question.requirements, width),
-    ...(mode ? wrapText(`These values need reads with ${formatModeOption(mode)}.`, width) : []),
+    ...(mode && !isDefaultMode(mode)
+      ? wrapText(`These values need reads with ${formatModeOption(mode)}.`, width)
+      : []),
   ];
 }
 
@@ -163,7 +206,16 @@ export function formatSizings(
     const name = formatQuestionLabel(findings.question);
     return [...(name === "" ? [] : [`${name}:`]), ...measurements[i]!, ""];
   });
-  const overview = isSingle ? [] : [...formatOverview(answers), ...describeHedging(answers), ""];
+  const chosen = sizings.flatMap(({ leader }) => (leader && !shown.includes(leader) ? leader : []));
+  const centres = formatCentres(chosen, layout);
+  const overview = isSingle
+    ? []
+    : [
+        ...wrapText(formatRequired(answers[0]!), layout.width),
+        ...formatOverview(answers),
+        ...describeHedging(answers),
+        ...(centres.length > 0 ? ["", ...centres, ""] : [""]),
+      ];
   const warnings = answers.flatMap((findings) => findings.warnings);
   const conclusions = sizings.flatMap(({ document }) => {
     const about = document.about.filter((text) => !warnings.includes(text));
@@ -175,48 +227,4 @@ export function formatSizings(
     ];
   });
   return [...describeWorkloads(answers, layout), ...tables, ...overview, ...conclusions];
-}
-
-/**
- * Formats the closing text: a table of all recommendations, or a hint on how to get a
- * recommendation.
- */
-export function formatOverview(answers: readonly Findings[]): TextLine[] {
-  const [{ question, advice, isWithheld }] = answers as readonly [Findings];
-  const names = Object.keys(question.factors);
-  if (!hasRequirements(question)) {
-    if (advice === undefined || isWithheld || answers.some((each) => each.failedCheck)) return [];
-    if (names.includes("nodes"))
-      return ["One answer across engines and nodes needs at least one limit.", QUORUM_HINT];
-    return names.length === 0 ? ["", QUORUM_HINT] : [QUORUM_HINT];
-  }
-  if (names.length === 0) return [];
-  const hasLoss = answers.some(({ advice }) => {
-    return advice?.best && getRecommendedValues(advice.best).duringLoss;
-  });
-  const lines = answers.map((findings) => {
-    const { question, advice } = findings;
-    const best = advice?.best && getRecommendedValues(advice.best);
-    const outage = best?.duringLoss && summarizeOutage(best.duringLoss);
-    return [
-      ...names.map((name) => String(question.factors[name] ?? "")),
-      formatAdvice(findings),
-      formatNanoseconds(best?.readLatencyNs.p99 || undefined),
-      formatNanoseconds(best?.writeLatencyNs.p99 || undefined),
-      ...(hasLoss ? [formatNanoseconds(outage?.p99Ns || undefined)] : []),
-    ];
-  });
-  const p99s = ["read p99", "write p99", ...(hasLoss ? ["p99 during the loss"] : [])];
-  return formatTable({ head: [...names, "answer", ...p99s], rows: lines });
-}
-
-function formatAdvice({ question, advice, failedCheck }: Findings): string {
-  if (failedCheck !== undefined) return "none (the engine failed a check)";
-  if (advice === undefined) return "measurement incomplete";
-  if (advice.best === undefined) return "none";
-  const risk = isDurable(advice.best, question.requirements)
-    ? ""
-    : " (can lose acknowledged writes)";
-  const name = formatWithClient(advice.best);
-  return `${name}${advice.best.unmodelledWork ? "?" : ""}${risk}`;
 }

@@ -27,8 +27,12 @@ import {
   type QuorumRequirements,
 } from "../../../methods/quorum/advice.ts";
 import { formatQuorumName } from "../../../methods/quorum/answer/answer.ts";
-import { summarizeOutage } from "../../../methods/quorum/answer/stored-advice.ts";
+import {
+  selectLimitedSides,
+  summarizeOutage,
+} from "../../../methods/quorum/answer/stored-advice.ts";
 import { describeConcession } from "../../../methods/quorum/answer/tradeoffs.ts";
+import { formatLostUpdates } from "../../../methods/quorum/lost-updates.ts";
 import {
   formatOmissions,
   listOmissions,
@@ -47,6 +51,7 @@ interface Column {
 export interface SettingTable {
   readonly rows: readonly QuorumRow[];
   readonly runs: readonly Row[];
+  readonly required: QuorumRequirements;
   readonly recommended?: QuorumRow | undefined;
   /** Present for a short table: the requirements that each row misses. */
   readonly misses?: readonly string[] | undefined;
@@ -72,7 +77,24 @@ function defineLatencyColumn(kind: "read" | "write" | "step", percentile: "p50" 
   return { name: [kind, percentile], text, omissionOrder: percentile === "p50" ? 5 : undefined };
 }
 
-function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): Column[] {
+/** The latency of writes is one part of an update that reads first, and this is the other. */
+function listUpdateColumns(rows: readonly QuorumRow[]): Column[] {
+  const conflicts = rows.find(({ updateLatencyNs }) => updateLatencyNs)?.conflicts;
+  if (conflicts === undefined) return [];
+  const part = conflicts === "lww" ? "whole" : "write";
+  const text = ({ overloaded, updateLatencyNs }: QuorumRow) => {
+    return formatNanoseconds(overloaded ? undefined : updateLatencyNs?.[part].p99);
+  };
+  return [{ name: part === "whole" ? WHOLE_UPDATE : WRITE_ALONE, text, omissionOrder: 6 }];
+}
+
+const WHOLE_UPDATE = ["with its", "read, p99"];
+const WRITE_ALONE = ["without its", "read, p99"];
+
+function selectSpeedColumns(tables: readonly SettingTable[]): Column[] {
+  const rows = tables.flatMap((table) => table.rows);
+  const runs = tables.flatMap((table) => table.runs);
+  const hasOutage = rows.some((row) => getRecommendedValues(row).duringLoss?.length);
   const { hasSteps, hasNoCapacity, readLevel } = rows[0] ?? {};
   const kinds = hasSteps ? (["step"] as const) : (["read", "write"] as const);
   return [
@@ -81,7 +103,8 @@ function selectSpeedColumns(rows: readonly QuorumRow[], runs: readonly Row[]): C
       defineLatencyColumn(kind, "p50"),
       defineLatencyColumn(kind, "p99"),
     ]),
-    ...(rows.some((row) => getRecommendedValues(row).duringLoss?.length) ? [P99_IN_OUTAGE] : []),
+    ...listUpdateColumns(rows),
+    ...(hasOutage ? [defineOutageColumn(tables[0]!.required)] : []),
     ...(readLevel === undefined || hasSteps ? [] : [FRESHNESS_GUARANTEE]),
   ];
 }
@@ -97,10 +120,21 @@ const PREDICTED: Column = {
   text: ({ predictedStaleFraction: fraction }) =>
     fraction === null ? "–" : formatSharePercent(fraction),
 };
-const FAILURE_COLUMNS: readonly Column[] = [
-  { name: ["lost", "updates"], text: ({ lostUpdates }) => `${lostUpdates ?? "–"}` },
-  { name: "available", text: ({ availability }) => formatPercent(availability) },
-];
+const LOST_UPDATES: Column = { name: ["lost", "updates"], text: formatLostUpdates };
+const AVAILABILITY: Column = {
+  name: "available",
+  text: ({ availability }) => formatPercent(availability),
+};
+const SIBLINGS: Column = {
+  name: ["reads with", "siblings"],
+  omissionOrder: 7,
+  text: ({ siblingReadFraction = 0 }) => formatSharePercent(siblingReadFraction),
+};
+
+function selectFailureColumns(rows: readonly QuorumRow[]): Column[] {
+  const isUnavailable = rows.some((row) => row.availability < 1 || row.failedCheck !== undefined);
+  return [...(hasFailures(rows) ? [LOST_UPDATES] : []), ...(isUnavailable ? [AVAILABILITY] : [])];
+}
 
 const STALENESS_P50: Column = {
   name: ["stale", "for, p50"],
@@ -130,14 +164,16 @@ const STALE_IN_OUTAGE: Column = {
   },
 };
 /** `duringLoss` has a separate run for each loss that the setting must survive. */
-const P99_IN_OUTAGE: Column = {
-  name: ["p99 in", "an outage"],
-  text: ({ duringLoss = [] }) => {
+export function defineOutageColumn(required: QuorumRequirements) {
+  const text = ({ duringLoss = [] }: QuorumRow) => {
     if (duringLoss.length === 0) return "–";
-    const { p99Ns, isOverloaded } = summarizeOutage(duringLoss);
+    const { p99Ns, isOverloaded } = summarizeOutage(duringLoss, required);
     return isOverloaded ? OVERLOADED : formatNanoseconds(p99Ns);
-  },
-};
+  };
+  const [side, other] = selectLimitedSides(required);
+  const title = other === undefined ? `${side!.slice(0, -1)} p99 in` : "p99 in";
+  return { name: [title, "an outage"], text };
+}
 
 function selectSettingColumns([first]: readonly QuorumRow[]): readonly Column[] {
   if (first?.readLevel === undefined) {
@@ -160,7 +196,8 @@ function selectConsistencyColumns(rows: readonly QuorumRow[]): readonly Column[]
       : []),
     ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [STALE_IN_OUTAGE] : []),
   ];
-  const failures = hasFailures(rows) ? FAILURE_COLUMNS : [];
+  const siblings = rows.some((row) => row.siblingReadFraction) ? [SIBLINGS] : [];
+  const failures = [...siblings, ...selectFailureColumns(rows)];
   const [first] = rows;
   if (first?.hasSteps) return [FRESHNESS_GUARANTEE, ...failures];
   const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
@@ -183,7 +220,9 @@ function hasFailures(rows: readonly QuorumRow[]): boolean {
 export function listMisses({ checked }: QuorumAdvice, required: QuorumRequirements): string[] {
   return checked.map((each) => {
     if (each.row.failedCheck !== undefined) return "failed a check";
-    const text = listMissed(each).join(", ");
+    const hasFailures = each.shortfalls.some((shortfall) => "failedRequests" in shortfall);
+    const name = (kind: string) => (kind === "rate" && hasFailures ? "failed requests" : kind);
+    const text = listMissed(each).map(name).join(", ");
     return text && isUndecided(each, required) ? `${text}?` : text;
   });
 }
@@ -191,11 +230,10 @@ export function listMisses({ checked }: QuorumAdvice, required: QuorumRequiremen
 /** Formats tables with what decides the answer: the limited values, and their misses. */
 function formatShortTables(tables: readonly SettingTable[], width: number): TextLine[][] {
   const rows = tables.flatMap((table) => table.rows);
-  const runs = tables.flatMap((table) => table.runs);
   const missed = tables.flatMap((table) => table.misses!);
   const misses: Column = { name: "unmet", text: (_, setting) => missed[rows.indexOf(setting)]! };
-  const speed = selectSpeedColumns(rows, runs).filter((column) => column !== FRESHNESS_GUARANTEE);
-  const rest = [WORST_STALENESS, ...(hasFailures(rows) ? FAILURE_COLUMNS : [])];
+  const speed = selectSpeedColumns(tables).filter((column) => column !== FRESHNESS_GUARANTEE);
+  const rest = [WORST_STALENESS, ...selectFailureColumns(rows)];
   const hasMisses = missed.some(Boolean);
   const format = (columns: readonly Column[]) => {
     const built = tables.map((each) => {
@@ -205,7 +243,9 @@ function formatShortTables(tables: readonly SettingTable[], width: number): Text
     return formatTables(built, width);
   };
   const tails = speed.filter(({ name }) => !name.includes("p50"));
-  const choices = [speed, tails, tails.filter(({ name }) => typeof name !== "string")].map(format);
+  const withoutRate = tails.filter(({ name }) => typeof name !== "string");
+  const limited = withoutRate.filter(({ omissionOrder }) => omissionOrder === undefined);
+  const choices = [speed, tails, withoutRate, limited].map(format);
   return choices.find((lines) => fitsWidth(lines.flat(), width)) ?? choices.at(-1)!;
 }
 
@@ -229,10 +269,7 @@ export function formatTradeoffs(
 ): TextLine[] {
   const rows = tradeoffs.map((checked) => {
     const { row } = checked;
-    const { p99Ns, isOverloaded } = summarizeOutage([
-      { ...row, of: [] },
-      ...(row.duringLoss ?? []),
-    ]);
+    const { p99Ns, isOverloaded } = summarizeOutage([row, ...(row.duringLoss ?? [])], required);
     const isPair = row.level === null && row.readLevel !== undefined;
     return [
       `  ${describeConcession(checked, required)}`,
@@ -270,8 +307,9 @@ export function formatSettingTables(
 ): TextLine[][] {
   const measured = tables.filter(({ rows }) => rows.length > 0);
   const kinds = Map.groupBy(measured, ({ rows, misses }) => {
-    const { hasSteps, hasNoCapacity, readLevel, centres = {} } = rows[0]!;
-    return JSON.stringify([!misses, hasSteps, hasNoCapacity, !readLevel, Object.keys(centres)]);
+    const { hasSteps, hasNoCapacity, readLevel, conflicts, centres = {} } = rows[0]!;
+    const kind = [hasSteps, hasNoCapacity, !readLevel, conflicts, Object.keys(centres)];
+    return JSON.stringify([!misses, ...kind]);
   });
   const entries = [...kinds.values()].flatMap((alike) => {
     const isShort = alike[0]!.misses !== undefined;
@@ -288,10 +326,7 @@ export function formatSettingTables(
 function formatFullTables(tables: readonly SettingTable[], options: TableOptions): TextLine[][] {
   const { width } = options;
   const rows = tables.flatMap((table) => table.rows);
-  const speed = selectSpeedColumns(
-    rows,
-    tables.flatMap(({ runs }) => runs),
-  );
+  const speed = selectSpeedColumns(tables);
   const consistency = selectConsistencyColumns(rows);
   const format = (columns: readonly Column[]) => {
     return formatTables(
@@ -310,10 +345,11 @@ function formatFullTables(tables: readonly SettingTable[], options: TableOptions
   const titles = (omitted ?? []).map(({ name }) => name);
   const scope = rows.some(({ withLoss }) => withLoss) ? " in the runs without an outage" : "";
   const isHealthy = !hasFailures(rows) && !rows[0]!.hasSteps;
+  const kept = rows.some(({ mergedWrites }) => mergedWrites === 0) ? "write" : "update";
   return first!.map((lines, i) => [
     ...lines,
     ...(second ? ["", ...second[i]!] : []),
     ...(i === tables.length - 1 ? formatOmissions(titles, width) : []),
-    ...(isHealthy ? [`No operation failed and no update was lost${scope}.`] : []),
+    ...(isHealthy ? [`No operation failed and no ${kept} was lost${scope}.`] : []),
   ]);
 }

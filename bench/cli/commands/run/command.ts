@@ -20,7 +20,7 @@ import {
 import { isCodePublic, listCodePaths } from "../../../methods/experiment/public-code.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteSteps } from "../../../run/executor.ts";
-import { findDefaultCosts } from "../../../run/journal/resume.ts";
+import { findDefaultCosts, findDefaultDurability } from "../../../run/journal/resume.ts";
 import { readSavedResult } from "../../../run/journal/row-origins.ts";
 import { removeEarlierVerdicts } from "../../../run/lifecycle.ts";
 import { type Experiment, experimentJsonSchema } from "../../../spec/experiment-file.ts";
@@ -319,6 +319,7 @@ async function loadExperiment(file: string, flags: RunFlags, rerun: RerunExperim
     store: flags.store,
     costs: flags.costs && normaliseCosts(flags.costs),
     defaultCosts: findDefaultCosts({ earlier: rerun?.earlier }),
+    defaultDurability: findDefaultDurability(flags.out),
     ...(rerun && { text: rerun.text }),
   });
   const hasSimulation = experiment.parts.some(({ targets }) => targets.some(isSimulated));

@@ -10,21 +10,38 @@ import { formatBytes } from "../../../../reports/format.ts";
 import { listAccessConditions } from "../../../../reports/stored/conditions.ts";
 import { namePipedTrace } from "../../../../reports/text/names/trace-name.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../../workloads/buffers.ts";
-import { YCSB_THETA } from "../../../../workloads/generators/zipfian.ts";
-import { quoteInput } from "../../../../workloads/nearest.ts";
+import { hasValueSizes } from "../../../../workloads/catalogue.ts";
 import { FEED } from "../../../../workloads/patterns/mix.ts";
 import { TRACE } from "../../../../workloads/patterns/trace.ts";
 import type { OperationKind } from "../../../../workloads/workload.ts";
 import { SettingsValidator } from "../../../plan/settings-validator.ts";
 import { PROBING_PASSES } from "../../../plan/trace-passes.ts";
-import { buildTraffic, TRAFFIC_KINDS, type Traffic } from "../../../plan/traffic.ts";
 import { CACHE_MEMORY_FRACTION } from "../../../run/memory-limits.ts";
 import { combineFlags } from "../../../spec/combine-lists.ts";
+import { listDurabilities } from "../../../spec/default-durability.ts";
 import { parseSettings } from "../../../spec/engine-list.ts";
 import type { StoreAddressFlags } from "../../../spec/external-stores.ts";
 import { getStoreAddressFlags } from "../../../spec/external-stores.ts";
 import type { Spec } from "../../../spec/fields.ts";
-import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../../spec/numbers.ts";
+import { parseBytes, parseTimeIn } from "../../../spec/numbers.ts";
+import { TRAFFIC_KINDS, type Traffic } from "../../../spec/traffic.ts";
+import {
+  DEFAULT_KEY_BYTES,
+  explainBareOnes,
+  findTrafficFlag,
+  hasShares,
+  isTrafficList,
+  parseData,
+  readTraffic,
+} from "../../../spec/traffic-fields.ts";
+import {
+  applyValueSize,
+  computeMeanBytes,
+  isSizeRange,
+  parseValueFlag,
+  SIZE_RANGE_PROBLEM,
+  type ValueSize,
+} from "../../../spec/value-size.ts";
 import {
   mergeSizes,
   omitFileSizes,
@@ -103,16 +120,9 @@ function readSource(spec: ChooseSpec): WorkloadSource | undefined {
     if (property.length === 0) return undefined;
     throw new UsageError("--property requires --workload, such as --workload mix");
   }
-  const unused = findTrafficFlag(spec, { trace });
+  const unused = findTrafficFlag(spec) ?? (trace && "trace");
   if (unused === undefined) return parseWorkloadFlag(workload, property);
   throw new UsageError(`--workload defines the operations and keys; remove --${unused}`);
-}
-
-/** Returns the name of a given flag that describes a mix of operations, or of one of `others`. */
-function findTrafficFlag(spec: ChooseSpec, others: object): string | undefined {
-  const { like, scanLength, skew, key } = spec;
-  const all = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, ...others };
-  return Object.entries(all).find(([, value]) => value !== undefined)?.[0];
 }
 
 /** Throws UsageError if the spec combines `--try` with options that it does not support. */
@@ -156,9 +166,7 @@ function checkRateOptions(spec: ChooseSpec, { run, requirements }: QuestionSetti
 }
 
 function isList(name: string, text: string): boolean {
-  // 0,99 is a single exponent with a decimal comma, not a list.
-  const isExponent = name === "skew" && /^\d+,\d+$/.test(text);
-  return !UNEXPANDED_FIELDS.has(name) && !isExponent;
+  return name === "skew" ? isTrafficList(name, text) : !UNEXPANDED_FIELDS.has(name);
 }
 
 export interface QuestionSettings extends SizedQuestion {
@@ -201,7 +209,8 @@ function readQuestion(
     return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_MEMORY_FRACTION) };
   });
   const { workload: settings, ...trialSettings } = readTrialSettings(part);
-  const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
+  const size = readValueSize(spec, trace === undefined ? (source?.name ?? "mix") : TRACE.name);
+  const valueBytes = computeMeanBytes(size);
   const baseWorkload = { ...settings, valueBytes };
   const { clients } = trialSettings.load;
   const { dataBytes, workload, ...described } =
@@ -224,14 +233,14 @@ function readQuestion(
   if ("error" in requirements) throw new UsageError(`--need: ${requirements.error}`);
   return {
     ...described,
-    workload: { ...baseWorkload, ...workload },
+    workload: { ...baseWorkload, ...workload, ...applyValueSize(size, workload.properties) },
     dataBytes,
     bounds,
     requirements,
     scratchRisk: spec.allowScratch ? "accepted" : "declined",
     compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
-      durability: part.durability[0]!,
+      durability: listDurabilities(part, "engine")[0]!,
       ...trialSettings,
       seed: part.seed,
       cacheBytes: bounds[0]?.cacheBytes ?? given ?? CACHE_BYTES,
@@ -246,6 +255,12 @@ function readQuestion(
     validator,
     hasGrowth: hasGrowth(spec, trace),
   };
+}
+
+function readValueSize({ value }: ChooseSpec, workload: string): ValueSize {
+  const size = parseValueFlag(value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
+  if (!isSizeRange(size) || hasValueSizes(workload)) return size;
+  throw new UsageError(`--value: ${SIZE_RANGE_PROBLEM}`);
 }
 
 function hasGrowth({ growth }: ChooseSpec, trace: string | undefined): boolean | undefined {
@@ -263,7 +278,7 @@ type TrafficSettings = Pick<
   "traffic" | "dataBytes" | "workload" | "notes" | "meanValueBytes" | "leftOutShare"
 >;
 
-const DEFAULT_SIZES = { key: "16", data: "256MB" };
+const DEFAULT_SIZES = { key: String(DEFAULT_KEY_BYTES), data: "256MB" };
 
 /** Returns the defaults that depend on other fields, to be recorded in the result. */
 export function deriveDefaults(spec: ChooseSpec) {
@@ -278,7 +293,7 @@ export function deriveDefaults(spec: ChooseSpec) {
       ...omitFileSizes(sources),
     };
   }
-  const hasExplicitMix = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
+  const hasExplicitMix = hasShares(spec) || like !== undefined;
   return {
     ...cache,
     ...(trace === undefined && DEFAULT_SIZES),
@@ -287,29 +302,13 @@ export function deriveDefaults(spec: ChooseSpec) {
 }
 
 function readMix(spec: ChooseSpec, valueBytes: number): TrafficSettings {
-  const { key = DEFAULT_SIZES.key } = spec;
-  const traffic = buildTraffic({
-    percent: readPercentages(spec),
-    ...(spec.like === undefined ? {} : { like: spec.like }),
-    ...(spec.scanLength === undefined
-      ? {}
-      : { scanLength: parseCount("--scan-length", spec.scanLength, { min: 1 }) }),
-    keyBytes: parseBytes("--key", key, { min: 8, max: 65_534 }),
-    ...(spec.skew === undefined ? {} : { skew: parseSkew(spec.skew) }),
-  });
+  const traffic = readTraffic(spec);
   const recordBytes = valueBytes + Number(traffic.properties.keysize);
-  const dataBytes = parseData(spec, recordBytes);
+  const dataBytes = parseData(spec.data ?? DEFAULT_SIZES.data, recordBytes);
   const records = Math.round(dataBytes / recordBytes);
   const { properties } = traffic;
   const workload = { name: "mix", valueBytes, properties, records };
   return { traffic, dataBytes, workload, notes: [] };
-}
-
-/** Throws UsageError if `--data` is below `bytesMin`, as it is when its unit is missing. */
-function parseData({ data = DEFAULT_SIZES.data }: ChooseSpec, bytesMin: number): number {
-  const dataBytes = parseBytes("--data", data, { min: 1 });
-  if (dataBytes >= bytesMin) return dataBytes;
-  throw new UsageError(`--data ${data} is smaller than one record; add a unit, such as 200MB`);
 }
 
 function describeSource({ given, name, properties }: WorkloadSource): string {
@@ -330,7 +329,7 @@ function readWorkload(
   const recordBytes = baseWorkload.valueBytes + Number(DEFAULT_SIZES.key);
   const ownRecords = spec.data === undefined ? Number(sizes.records) : 0;
   // Half a record is rounded up to one.
-  const dataBytes = parseData(spec, ownRecords ? 0 : recordBytes / 2);
+  const dataBytes = parseData(spec.data ?? DEFAULT_SIZES.data, ownRecords ? 0 : recordBytes / 2);
   const records = ownRecords || Math.round(dataBytes / recordBytes);
   const workload = { ...baseWorkload, ...selectWorkload(source), records };
   const traffic = { properties: {}, isWriting: true, text: describeSource(source) };
@@ -360,7 +359,7 @@ function readTraceTraffic(
   { clients, valueBytes }: { readonly clients: number; readonly valueBytes: number },
   { traces }: SettingsValidator,
 ): TrafficSettings {
-  const unused = findTrafficFlag(spec, { data: spec.data, property: spec.property[0] });
+  const unused = findTrafficFlag(spec) ?? (spec.data && "data") ?? (spec.property[0] && "property");
   if (unused !== undefined) {
     const subject = spec.trace === undefined ? `the trace ${file}` : "--trace";
     throw new UsageError(`${subject} defines the operations and records; remove --${unused}`);
@@ -390,44 +389,6 @@ function readTraceTraffic(
       ...(draw && { draw }),
     },
   };
-}
-
-const KINDS = ["reads", "updates", "inserts", "scans", "deletes"] as const;
-
-function readPercentages(spec: ChooseSpec) {
-  const given = KINDS.filter((kind) => spec[kind] !== undefined);
-  return Object.fromEntries(given.map((kind) => [kind, parsePercentage(`--${kind}`, spec[kind]!)]));
-}
-
-/** YCSB writes 1 for all operations. The 1 is unambiguous if the shares add up to 100. */
-function explainBareOnes(spec: ChooseSpec): string[] {
-  const total = Object.values(readPercentages(spec)).reduce((sum, percent) => sum + percent, 0);
-  if (total === 100) return [];
-  return KINDS.filter((kind) => Number(spec[kind]?.replace(",", ".")) === 1).map((kind) => {
-    return `--${kind} ${spec[kind]} means 1 % of the operations; write 1%, or 100% for all of them`;
-  });
-}
-
-function parsePercentage(flag: string, text: string): number {
-  const percent = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
-  if (percent > 0 && percent < 1 && !text.includes("%")) {
-    throw new UsageError(
-      `${flag} ${text} would be less than one percent; did you mean ${100 * percent}%?`,
-    );
-  }
-  return percent;
-}
-
-/** Accepts an exponent, or a name of YCSB's `requestdistribution`. */
-function parseSkew(text: string): number | "latest" {
-  if (!/^[a-z]/i.test(text)) return parseNumber("--skew", text, { min: 0, max: 10 });
-  if (text === "zipfian") return YCSB_THETA;
-  if (text === "uniform") return 0;
-  if (text === "latest") return text;
-  throw new UsageError(
-    `unknown --skew ${quoteInput(text)}; expected zipfian, uniform, latest, or an exponent ` +
-      "such as 0.8",
-  );
 }
 
 /**

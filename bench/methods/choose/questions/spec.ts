@@ -2,6 +2,7 @@
 // this file, so it keeps its imports to a minimum.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../../../workloads/buffers.ts";
+import { ENGINE_DURABILITY } from "../../../spec/default-durability.ts";
 import { preferDrivers } from "../../../spec/default-engines.ts";
 import { withEngineGroups } from "../../../spec/engine-groups.ts";
 import {
@@ -12,6 +13,7 @@ import {
   WITH_CODE,
   WORKLOAD,
 } from "../../../spec/fields.ts";
+import { TRAFFIC_FIELDS, type TrafficFlags } from "../../../spec/traffic-fields.ts";
 
 /** The workload and load settings that `choose` and `start` share, excluding sizes and lengths. */
 export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
@@ -32,20 +34,12 @@ export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
 
 const OWN_FIELDS: readonly Field[] = [
   WORKLOAD,
-  { flag: "--reads <share>", text: "single-record reads, such as 80%" },
-  { flag: "--updates <share>", text: "writes to existing records" },
-  { flag: "--inserts <share>", text: "writes of new records" },
-  { flag: "--scans <share>", text: "reads of several records in key order" },
-  { flag: "--deletes <share>", text: "deletes of the oldest records" },
-  { flag: "--scan-length <n>", text: "records per scan (default: 50)" },
-  { flag: "--key <bytes>", text: "size of a key (default: 16)" },
-  { flag: "--value <bytes>", text: "size of a value", default: "400" },
+  ...TRAFFIC_FIELDS,
   {
-    flag: "--skew <n>",
-    text: "uniform, latest, or a Zipf exponent (default: zipfian, which is 0.99)",
-    choices: ["zipfian", "uniform", "latest"],
+    flag: "--value <bytes>",
+    text: "size of a value, or 200..10kB",
+    default: "400",
   },
-  { flag: "--like <workload>", text: "start from a YCSB mix: workloada to workloadf" },
   { flag: "--trace <file>", text: "replay your own traffic: CSV, Redis MONITOR or a model" },
   { flag: "--data <bytes>", text: "total size of keys and values (default: 256MB)" },
   {
@@ -98,7 +92,7 @@ export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
   ...SIDE_BY_SIDE_SETTINGS,
   "workload.properties": {},
   seed: {},
-  durability: {},
+  durability: { defaultDescription: ENGINE_DURABILITY },
   store: {},
   "workload.compressionRatio": { defaultDescription: String(DEFAULT_COMPRESSION_RATIO) },
   cache: { defaultDescription: "a quarter of --memory, or 32MiB" },
@@ -109,19 +103,10 @@ export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
 });
 
 /** A spec with its defaults applied. It lists only the fields that `choose` reads directly. */
-export interface ChooseSpec {
+export interface ChooseSpec extends TrafficFlags {
   readonly workload?: string;
   readonly property: readonly string[];
-  readonly reads?: string;
-  readonly updates?: string;
-  readonly inserts?: string;
-  readonly scans?: string;
-  readonly deletes?: string;
-  readonly scanLength?: string;
-  readonly key?: string;
   readonly value: string;
-  readonly skew?: string;
-  readonly like?: string;
   readonly trace?: string;
   readonly data?: string;
   readonly need?: string;

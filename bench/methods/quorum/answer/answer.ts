@@ -8,7 +8,6 @@ import { getModelError } from "../../../../reports/analysis/metrics/model-error.
 import { describeTieMargin } from "../../../../reports/analysis/quorum/latency.ts";
 import { describeNodeLoss } from "../../../../reports/analysis/quorum/node-loss.ts";
 import {
-  formatCountWithNoun,
   formatNanoseconds,
   formatPercent,
   formatRate,
@@ -20,23 +19,23 @@ import type { Result, Row } from "../../../../reports/model/result.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
 import { listQuorumWarnings } from "../../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
-import type { Losses, MeasuredCluster } from "../../../stores/cluster/measured-cluster.ts";
+import type { MeasuredCluster } from "../../../stores/cluster/measured-cluster.ts";
 import {
   type CheckedQuorum,
   estimateLatencyNs,
   getDurableLosses,
-  getP99LimitNs,
   getRecommendedValues,
   isDurable,
   isUndecided,
-  isWithinErrorOfLimit,
+  listMissed,
   listShortfalls,
   type QuorumAdvice,
   type QuorumRequirements,
   recommendDurableQuorum,
+  recommendQuorum,
   requiresLossTolerance,
-  type Shortfall,
 } from "../advice.ts";
+import { describeConflicts } from "../lost-updates.ts";
 import { summarizeRun } from "../summary.ts";
 import {
   explainHowToSet,
@@ -45,11 +44,12 @@ import {
   nameChanges,
   nameOmissions,
 } from "./read-mode.ts";
+import { describeFatalLoss, describeShortfalls, nameDecidingFlag } from "./shortfalls.ts";
 import { describeConcession, explainConflict, listTradeoffs } from "./tradeoffs.ts";
 
 const ONE_RUN_NOTE = "Each setting was measured once, so the run-to-run variation is unknown.";
 
-interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
+interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency" | "wanPairsMs"> {
   readonly wanMs?: number;
   /** Default: 1. */
   readonly repeats?: number;
@@ -64,7 +64,7 @@ interface Conditions extends Pick<MeasuredCluster, "replicas" | "latency"> {
 export function composeAnswer(
   advice: QuorumAdvice,
   requirements: QuorumRequirements,
-  { replicas, latency, wanMs = 0, repeats = 1, surveyMode }: Conditions,
+  { replicas, latency, wanMs = 0, wanPairsMs, repeats = 1, surveyMode }: Conditions,
   warnings: readonly string[],
   leftOut: readonly string[] = [],
 ): Result["answer"] {
@@ -84,7 +84,7 @@ export function composeAnswer(
   return {
     text:
       best === undefined
-        ? describeFailure(advice, requirements, centres.length > 1 ? wanMs : 0)
+        ? describeFailure(advice, requirements, wanPairsMs ? Object.values(wanPairsMs) : [wanMs])
         : describeBest(advice, requirements),
     about: [
       ...warnings,
@@ -124,20 +124,22 @@ function describeTradeoff(checked: CheckedQuorum, required: QuorumRequirements):
 }
 
 export function describeRequirements(requirements: QuorumRequirements): string[] {
-  const { staleness, surviveNodes = 0, surviveCentres = 0 } = requirements;
+  const { staleness = 1, lostUpdates = 1, surviveNodes = 0, surviveCentres = 0 } = requirements;
   const limits = [
     ["p99", requirements.p99Ns],
     ["p99 of reads", requirements.readP99Ns],
     ["p99 of writes", requirements.writeP99Ns],
   ] as const;
-  const stale =
-    staleness === 0 ? "no stale reads" : `at most ${formatPercent(staleness ?? 0)} stale reads`;
+  const describeShare = (share: number, name: string) => {
+    return share === 0 ? `no ${name}` : `at most ${formatPercent(share)} ${name}`;
+  };
   const lost = describeLoss(surviveNodes, surviveCentres);
   return [
     ...limits.flatMap(([name, ns]) => {
       return ns === undefined ? [] : [`${name} at most ${formatNanoseconds(ns)}`];
     }),
-    ...(staleness === undefined ? [] : [stale]),
+    ...(requirements.staleness === undefined ? [] : [describeShare(staleness, "stale reads")]),
+    ...(lostUpdates === 1 ? [] : [describeShare(lostUpdates, "lost updates")]),
     ...(lost === "" ? [] : [`requests succeed after the loss of ${lost}`]),
     ...(lost !== "" && requirements.durable === true
       ? ["acknowledged writes survive that loss"]
@@ -164,18 +166,8 @@ export function suggestDurable(rows: readonly QuorumRow[], required: QuorumRequi
   if (best === undefined) return "No measured setting preserves them and meets all requirements.";
   return (
     `The cheapest setting that preserves them is ${formatWithClient(best)}: ` +
-    `${describeLatencies(getRecommendedValues(best))}. Add --durable to require it.`
+    `${describeLatencies(getRecommendedValues(best))}. Remove --allow-lost-writes to require it.`
   );
-}
-
-/** Describes the smallest of the required losses that can destroy all copies of a write. */
-function describeFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
-  const { surviveNodes = 0, surviveCentres = 0 } = required;
-  const formatLossCount = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
-  return [
-    ...(nodes < surviveNodes ? [formatLossCount(nodes + 1, "replica")] : []),
-    ...(centres < surviveCentres ? [formatLossCount(centres + 1, "data centre")] : []),
-  ].join(" or ");
 }
 
 function describeLossLatencies(row: QuorumRow, required: QuorumRequirements): string[] {
@@ -197,6 +189,8 @@ function describeLowest({ costProfile }: QuorumRow): string {
   return `${describeTieMargin(error)} of the lowest latency`;
 }
 
+export const STALE_READS = "Reads may be stale at this level.";
+
 function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): string {
   const { checked, nearTies } = advice;
   const row = advice.best!;
@@ -215,12 +209,44 @@ function describeBest(advice: QuorumAdvice, requirements: QuorumRequirements): s
   return [
     `Recommended: ${formatWithClient(row, replicaText)}${describeP99s(getRecommendedValues(row))}.`,
     checked.length === 1 ? "It meets all requirements." : lead,
-    ...(row.client ? [describeClientChanges(row, requirements) ?? DEFAULT_CLIENT_NOTE] : []),
+    describeClientChanges(row, requirements),
     ...listQuorumCaveats(row, requirements),
-  ].join(" ");
+    requirements.staleness === undefined && row.promisesFresh === false && STALE_READS,
+    describeFastest(advice, requirements),
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
-const DEFAULT_CLIENT_NOTE = "The p99 values are those of a default client.";
+/** Says what fresh reads cost, if the user has not asked for them. */
+export function describeFastest(
+  { checked, best }: QuorumAdvice,
+  { staleness: _, isStalenessImplied, ...others }: QuorumRequirements,
+): string | undefined {
+  const rows = checked.map(({ row }) => row);
+  const fastest = isStalenessImplied ? recommendQuorum(rows, others).best : undefined;
+  if (best === undefined || fastest === undefined || fastest.promisesFresh) return undefined;
+  const [fastestNs, bestNs] = [fastest, best].map((row) => estimateLatencyNs(row, [row]));
+  if (fastestNs! >= bestNs!) return undefined;
+  const stale = fastest.staleReadFraction
+    ? `${formatSharePercent(fastest.staleReadFraction)} of its reads were stale`
+    : "its reads can be stale";
+  const isFragile = !isDurable(fastest, { surviveNodes: 1 });
+  const [gain] = (["read", "write"] as const)
+    .map((side) => {
+      const [ns, insteadNs] = [fastest, getRecommendedValues(best)].map(
+        (row) => row[`${side}LatencyNs`].p50,
+      );
+      return { side: best.hasSteps ? "step" : side, ns: ns!, insteadNs: insteadNs! };
+    })
+    .sort((a, b) => b.insteadNs - b.ns - (a.insteadNs - a.ns));
+  return (
+    `The fastest is ${formatQuorumName(fastest)}, whose median ${gain!.side} takes ` +
+    `${formatNanoseconds(gain!.ns)} instead of ${formatNanoseconds(gain!.insteadNs)}, ` +
+    `but ${stale} (--staleness allows that)` +
+    `${isFragile ? ", and a lost node can lose its writes" : ""}.`
+  );
+}
 
 /** Names a setting, and how its client differs from a default one. */
 export function formatWithClient(row: QuorumRow, suffix = ""): string {
@@ -241,8 +267,7 @@ export function describeClientChanges(
 export function describeRejectedClient({ client }: QuorumRow, required: QuorumRequirements) {
   if (client?.rejected === undefined) return [];
   const shortfalls = listShortfalls(client.rejected, required);
-  // With `--hedge`, every client has fan-out `r`.
-  const name = client.rejected.fanout === "r" ? "digests and read repair" : "a default client";
+  const name = client.mode.fanOut === client.rejected.fanout ? "digests" : "fan-out all";
   return [`With ${name}, ${describeShortfalls({ shortfalls }, required)}.`];
 }
 
@@ -259,8 +284,8 @@ export function describeP99s({ hasSteps, readLatencyNs, writeLatencyNs }: Quorum
 
 /** Returns the sentences that go with every recommendation of the row. */
 export function listQuorumCaveats(row: QuorumRow, required: QuorumRequirements): string[] {
-  const margin = describeNarrowMargin(row, required);
-  return [...(margin === undefined ? [] : [margin]), describeRowNodeLoss(row, required)];
+  const doubts = [describeConflicts(getRecommendedValues(row)), describeNarrowMargin(row)];
+  return [...doubts.filter((text) => text !== undefined), describeRowNodeLoss(row, required)];
 }
 
 const LARGER_LOSS = " It can lose acknowledged writes in a larger loss.";
@@ -274,41 +299,26 @@ export function describeRowNodeLoss(row: QuorumRow, required: QuorumRequirements
       keepsWrites: isDurable(row, { surviveCentres: 1 }),
     };
     const isAtRisk = effect.keepsWrites && !isDurable(row, required);
-    return describeNodeLoss(effect, "data centre") + (isAtRisk ? LARGER_LOSS : "");
+    const moved = getRecommendedValues(row).duringLoss?.find(({ standby }) => standby);
+    const move =
+      moved && ` If that is ${moved.of.join(" and ")}, your clients must move to ${moved.standby}.`;
+    return describeNodeLoss(effect, "data centre") + (move ?? "") + (isAtRisk ? LARGER_LOSS : "");
   }
   const keepsWrites = isDurable(row, { surviveNodes: 1 });
   const servesReads = (readsSurvive?.nodes ?? n - r) > 0;
   const servesWrites = (writesSurvive?.nodes ?? n - w) > 0;
   const isAtRisk = keepsWrites && !isDurable(row, required);
-  const risk = isAtRisk ? LARGER_LOSS : "";
+  const hasCentres = (readsSurvive?.centres ?? 0) > 0;
+  const isLocal = keepsWrites && hasCentres && !isDurable(row, { surviveCentres: 1 });
+  const risk = isAtRisk ? LARGER_LOSS : isLocal ? " The loss of a data centre can." : "";
   return describeNodeLoss({ servesReads, servesWrites, keepsWrites }) + risk;
 }
 
-/** Returns a clause to follow "because" if the error of the row's profile does not apply to it. */
-export function explainUnknownError({
-  unmodelledWork,
-  costProfile,
-}: QuorumRow): string | undefined {
-  if (unmodelledWork !== undefined) return describeUnmodelledWork(unmodelledWork);
-  if (costProfile?.syncUs === undefined) return undefined;
-  return `the model assumes syncs of ${formatNanoseconds(1000 * costProfile.syncUs)}`;
-}
-
-export function describeNarrowMargin(
-  setting: QuorumRow,
-  required: QuorumRequirements,
-): string | undefined {
+export function describeNarrowMargin(setting: QuorumRow): string | undefined {
   const row = getRecommendedValues(setting);
-  const doubt = explainUnknownError(row);
-  if (doubt !== undefined)
-    return `Its speed needs confirming with --target processes, because ${doubt}.`;
-  const headroom = describeHeadroom(row);
-  if (!isWithinErrorOfLimit(row, required)) return headroom;
-  const percent = Math.round(100 * getModelError(row.costProfile!).p99);
-  return (
-    `Its p99 is below the limit by less than the model's error (${percent} %), so it needs ` +
-    `confirming with --target processes.${headroom === undefined ? "" : ` ${headroom}`}`
-  );
+  if (row.unmodelledWork === undefined) return describeHeadroom(row);
+  const doubt = describeUnmodelledWork(row.unmodelledWork);
+  return `Its speed needs confirming with --target processes, because ${doubt}.`;
 }
 
 function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | undefined {
@@ -327,14 +337,10 @@ function describeHeadroom({ atHigherRate, costProfile }: QuorumRow): string | un
   );
 }
 
-function nameDecidingFlag({ backlog }: Pick<QuorumSpeed, "backlog">): string {
-  return backlog === "too few clients" ? "--clients" : "--operations";
-}
-
 function describeFailure(
   advice: QuorumAdvice,
   required: QuorumRequirements,
-  wanMs: number,
+  distancesMs: readonly number[],
 ): string {
   const nearest = advice.nearest!;
   const settingKind = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
@@ -346,16 +352,23 @@ function describeFailure(
   if (isUndecided(nearest, required)) return `Undecided: ${name} may meet all requirements, ${but}`;
   const unmet = `No ${settingKind} meets all requirements`;
   const conflict =
-    advice.checked.length === 1 ? "" : `: ${explainConflict(advice.checked, required, wanMs)}`;
-  const isOnlyWay = listTradeoffs(advice, required).length === 1;
-  return `${unmet}${conflict}.${isOnlyWay ? ` The closest is ${name}, ${but}` : ""}`;
+    advice.checked.length === 1
+      ? ""
+      : `: ${explainConflict(advice.checked, required, distancesMs)}`;
+  const tradeoffs = listTradeoffs(advice, required);
+  const closest = tradeoffs.length === 1 ? [`The closest is ${name}, ${but}`] : [];
+  return [`${unmet}${conflict}.`, ...closest, ...listOptOuts(tradeoffs, required)].join(" ");
 }
 
-export function describeShortfalls(
-  { shortfalls }: Pick<CheckedQuorum, "shortfalls">,
-  requirements: QuorumRequirements,
-): string {
-  return shortfalls.map((shortfall) => describeShortfall(shortfall, requirements)).join("; ");
+/** Names the flags that give up an implied requirement, or that meet one which no level can. */
+export function listOptOuts(tradeoffs: readonly CheckedQuorum[], required: QuorumRequirements) {
+  const missed = tradeoffs.flatMap(listMissed);
+  const allowsStale = missed.includes("staleness") && required.isStalenessImplied;
+  return [
+    ...(allowsStale ? ["To allow stale reads, set --staleness."] : []),
+    ...(missed.includes("durability") ? ["To allow lost writes, add --allow-lost-writes."] : []),
+    ...(missed.includes("lost updates") ? ["--conflicts dvv or linearizable loses none."] : []),
+  ];
 }
 
 function describeLatencies(row: QuorumRow, speed: QuorumSpeed = row): string {
@@ -373,7 +386,7 @@ function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
 function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): string {
   const hasLoss = requiresLossTolerance(requirements);
   if (row.promisesFresh === true) {
-    const always = hasLoss ? ", even during such a loss" : "";
+    const always = hasLoss && isDurable(row, requirements) ? ", even during such a loss" : "";
     const why = "read and write quorums overlap, so reads see every acknowledged write";
     return `Guaranteed: ${why}${always}.`;
   }
@@ -381,14 +394,6 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
   // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
   const isUntested = hasLoss && row.withLoss === undefined;
   return isUntested ? `${risk} Staleness during the loss was not measured.` : risk;
-}
-
-function describePartition(names: readonly string[] | undefined): string {
-  return names === undefined ? "" : ` with ${names.join(", ")} partitioned away`;
-}
-
-function describeOutage(names: readonly string[] | undefined): string {
-  return names === undefined ? "" : ` with ${names.join(", ")} down`;
 }
 
 /**
@@ -423,66 +428,4 @@ export function formatQuorumName(
   return readLevel === undefined
     ? `R=${r} W=${w}`
     : `${readLevel} for reads and ${writeLevel} for writes`;
-}
-
-/**
- * Describes a missed requirement. A shortfall's `of` names the affected operations, and `atMost` is
- * the upper end of a confidence interval that straddles the limit.
- */
-export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
-  const { staleness = 0 } = requirements;
-  if (shortfall.kind === "check") return shortfall.reason ?? "its engine failed a check";
-  if (shortfall.kind === "overloaded") {
-    const { failedRequests, without } = shortfall;
-    const when = describeOutage(without);
-    const flag = nameDecidingFlag(shortfall);
-    if (shortfall.isUncertain)
-      return `it may be overloaded${when} (increase ${flag} for a conclusive result)`;
-    if (shortfall.backlog === "saturated") return `it is overloaded${when}: a node is saturated`;
-    if (failedRequests === undefined)
-      return `it is overloaded${when}, and completes only ${formatRate(shortfall.opsPerSec)} ops/s`;
-    const failed = formatCountWithNoun(failedRequests, "request");
-    return `it is overloaded or unavailable${when}: ${failed} failed`;
-  }
-  if (shortfall.kind === "p99") {
-    const { atMost, ns, obstacle } = shortfall;
-    const when = describeOutage(shortfall.without);
-    if (obstacle !== undefined) return `p99 of ${shortfall.of} is undecided${when} (${obstacle})`;
-    const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
-      formatNanoseconds,
-    );
-    const limit = `${value === limitText ? "just above the limit of" : "above"} ${limitText}`;
-    if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}${when}, ${limit}`;
-    return (
-      `p99 of ${shortfall.of} may be up to ${value}${when}, ${limit} ` +
-      "(increase --operations for a conclusive result)"
-    );
-  }
-  if (shortfall.kind === "staleness") {
-    if (shortfall.isUnchecked) return "reads may be stale, since the quorums do not overlap";
-    const { fraction, atMost, without } = shortfall;
-    const when = shortfall.isPredicted
-      ? " according to the prediction"
-      : describePartition(without);
-    if (atMost === undefined) {
-      const limitText = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
-      return `${formatSharePercent(fraction)} of the reads are stale${when}${limitText}`;
-    }
-    if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
-    const percent = formatPercent(atMost);
-    return (
-      `up to ${percent} of the reads may be stale${when} (increase ` +
-      "--operations for a conclusive result)"
-    );
-  }
-  if (shortfall.kind === "durable") {
-    return `losing ${describeFatalLoss(shortfall, requirements)} can lose acknowledged writes`;
-  }
-  if (shortfall.kind === "surviveCentres") {
-    const lost =
-      shortfall.centres === 0 ? "a data centre is" : `${shortfall.centres + 1} data centres are`;
-    return `${shortfall.of} can fail while ${lost} down`;
-  }
-  const lost = shortfall.nodes === 0 ? "a replica is" : `more than ${shortfall.nodes} replicas are`;
-  return `${shortfall.of} fail when ${lost} lost`;
 }

@@ -25,13 +25,14 @@ export function describeSharedCores(nodes: number): string | undefined {
  * Returns the arguments of the command, and what it cannot confirm. Returns undefined if the answer
  * is not simulated, or if its trace came from a pipe, which cannot be read again.
  *
- * @param tied the recommended combinations, which differ only in their engine
+ * @param tied the recommended combinations, which differ only in their engine or policy
  */
 export function planConfirmation(tied: readonly Findings[]) {
   const rows = tied.map(({ advice }) => advice!.best!);
   const readLevel = joinLevels(rows, (row) => row.readLevel ?? findLevel(row.r, row));
   const writeLevel = joinLevels(rows, (row) => row.writeLevel ?? findLevel(row.w, row));
-  if (tied[0]!.question.levels?.isTied) return planRealComparison(tied, { level: readLevel! });
+  if (tied.every(({ question }) => question.levels?.isTied))
+    return planRealComparison(tied, { level: readLevel! });
   // One level flag would make the command compare levels on both sides, and so skip the count.
   if (readLevel !== undefined && writeLevel !== undefined)
     return planRealComparison(tied, { readLevel, writeLevel });
@@ -46,12 +47,12 @@ export function planRealComparison(group: readonly Findings[], levels?: Spec) {
   const questions = group.map(({ question }) => question);
   const { values, run } = questions[0]!;
   if (!isSimulated(run) || (run.workload.trace && isPipe(run.workload.trace))) return undefined;
-  const join = (name: "engine" | "nodes") => {
+  const join = (name: "engine" | "nodes" | "conflicts") => {
     return [...new Set(questions.map((each) => each.values[name]))].join() || undefined;
   };
   const flags: Partial<Spec> = {
     ...(values as unknown as Spec),
-    ...{ engine: join("engine"), nodes: join("nodes") },
+    ...{ engine: join("engine"), nodes: join("nodes"), conflicts: join("conflicts") },
     ...{ latency: undefined, costs: undefined, target: undefined },
     ...levels,
   };

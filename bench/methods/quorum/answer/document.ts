@@ -7,6 +7,7 @@ import type {
   QuorumSizing,
   QuorumSweep,
 } from "../../../../reports/model/commands/quorum.ts";
+import { isAttached } from "../../../targets.ts";
 import {
   identifyQuorum,
   identifyRecommendation,
@@ -17,8 +18,9 @@ import {
   requiresLossTolerance,
 } from "../advice.ts";
 import { type Findings, hasRequirements } from "../findings.ts";
-import { describeShortfall } from "./answer.ts";
+import { nameEngine } from "../questions.ts";
 import { describeHedging } from "./hedging.ts";
+import { describeShortfall } from "./shortfalls.ts";
 
 /**
  * Returns a single answer as it is. Several answers are listed in `answers`, each with the settings
@@ -32,13 +34,17 @@ export function createDocument(
     const { question, partial, survey, leftOut, warnings, advice, answer, failedCheck } = findings;
     const { values, run, cluster, requirements, factors } = question;
     const { target, workload, dc } = values;
-    // A running cluster has its own delay, which only the rows know.
-    const wanMs = survey.listRuns()[0]?.row.cluster?.wanMs ?? cluster.wanMs;
+    // A running cluster has its own settings, which only the rows know.
+    const measured = survey.listRuns()[0]?.row;
+    const { wanMs = 0, wanPairsMs, conflicts } = measured?.cluster ?? cluster;
     const document: QuorumSweep = {
       schemaVersion: 1,
       target,
       latency: cluster.latency ?? null,
       workload,
+      ...(!isAttached(run) && { engine: nameEngine(question) }),
+      conflicts,
+      durability: (measured ?? run).durability,
       seed: run.seed,
       rows: survey.summarize(),
       partial,
@@ -54,7 +60,7 @@ export function createDocument(
       ...(findings.fanOut && { fanOut: findings.fanOut }),
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       ...(answer === undefined ? {} : { answer }),
-      ...(dc === undefined ? {} : { centres: cluster.nodes, wanMs }),
+      ...(dc === undefined ? {} : { centres: cluster.nodes, wanMs, wanPairsMs }),
       ...((dc !== undefined || leftOut.length > 0) && { leftOut: [...leftOut] }),
     };
     return { ...document, factors };

@@ -1,14 +1,12 @@
 // Says whether speculative reads help, if `quorum` has measured with and without them.
 
-import { isNearTie, type ModelledValue } from "../../../../reports/analysis/quorum/latency.ts";
+import { isNearTie } from "../../../../reports/analysis/quorum/latency.ts";
 import { formatNanoseconds } from "../../../../reports/format.ts";
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import { formatFactors } from "../../../plan/format-plan.ts";
-import { getRecommendedValues } from "../advice.ts";
 import type { Findings } from "../findings.ts";
 import { getError, nameError } from "../single-run.ts";
 import { formatQuorumName } from "./answer.ts";
-import { nameOmissions } from "./read-mode.ts";
 
 /** Returns one sentence for each pair of questions that differ only in `--hedge`. */
 export function describeHedging(answers: readonly Findings[]): string[] {
@@ -41,15 +39,9 @@ function compareReads(off: Findings, on: Findings): string {
   const estimate = (row: QuorumRow) => {
     return { value: row.readLatencyNs.p99, error: getError(row, off.question).p99 };
   };
-  const pair = [plain, findHedged(plain)!];
-  const modes = new Set(pair.map(({ client }) => client && nameOmissions(client.mode)));
-  // Otherwise only the survey has run both with the same digests and read repair.
-  const isAlike = modes.size === 1;
-  const [before, after] = (isAlike ? pair.map(getRecommendedValues) : pair).map(estimate) as [
-    ModelledValue,
-    ModelledValue,
-  ];
-  const where = formatQuorumName(plain) + (isAlike ? "" : " without digests and read repair");
+  const before = estimate(plain);
+  const after = estimate(findHedged(plain)!);
+  const where = formatQuorumName(plain);
   const isTie = isNearTie(before, after);
   const direction = after.value < before.value ? "lowers" : "raises";
   return (

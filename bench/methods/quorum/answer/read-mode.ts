@@ -28,9 +28,9 @@ export function isDefaultMode(mode: ReadMode): boolean {
   return listChanges(mode).length === 0;
 }
 
-/** Whether a setting is judged by another run than the survey's, which alone lacks read repair. */
+/** Whether a setting is judged by another run than that of the survey. */
 export function hasOwnClient({ client }: QuorumRow): boolean {
-  return client !== undefined && client.mode.repair !== "off";
+  return client?.rejected !== undefined;
 }
 
 /** Formats the option of the client: `mode: { digests: false }`. */

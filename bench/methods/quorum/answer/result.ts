@@ -12,7 +12,12 @@ import { formatFactors } from "../../../plan/format-plan.ts";
 import { mergeConfigs } from "../../../run/config.ts";
 import { toClusterFactors } from "../../../stores/cluster/measured-cluster.ts";
 import { isDurable } from "../advice.ts";
-import { type Findings, formatQuestionLabel, hasRequirements } from "../findings.ts";
+import {
+  describeCluster,
+  type Findings,
+  formatQuestionLabel,
+  hasRequirements,
+} from "../findings.ts";
 import { listRateWarnings } from "../rate.ts";
 import type { QuorumValues } from "../spec.ts";
 import { formatQuorumName, suggestDurable, UNCHECKED_STEPS } from "./answer.ts";
@@ -80,7 +85,9 @@ function listStoredAdvice(
       rowIndexes.push(firstRow);
       firstRow += rows.length;
     }
-    return toStoredAdvice(advice!, question.requirements, rowIndexes, chosen.includes(question));
+    const isChosen = chosen.includes(question);
+    const stored = toStoredAdvice(advice!, question.requirements, rowIndexes, isChosen);
+    return { ...stored, cluster: describeCluster(answers) };
   });
 }
 
@@ -90,7 +97,7 @@ function labelRows({ question: { factors }, survey }: Findings): Row[] {
     const rows = measured.map((row) => withProperties(row, run.workload.properties));
     if (Object.keys(factors).length === 0) return rows;
     const { r, w, level } = toClusterFactors(run.cluster!);
-    const quorum = level === undefined ? { r: r!, w: w! } : { level };
+    const quorum = level === undefined ? r && w && { r, w } : { level };
     return rows.map((row) => ({ ...row, factors: { ...factors, ...quorum } }));
   });
 }

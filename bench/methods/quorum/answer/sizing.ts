@@ -1,14 +1,16 @@
-// Gives one answer for the questions that differ only in their engine and their number of nodes.
+// Gives one answer for the questions that differ only in their engine, their conflict policy and
+// their number of nodes.
 //
 //  1. Each question has its own recommended setting, or none (advice.ts).
 //  2. The fewest nodes with a recommendation win, since nodes are what the user pays for.
-//  3. Of the engines with that many nodes, the fastest and its near ties are named.
+//  3. Of the combinations with that many nodes, the fastest and its near ties are named. Conflict
+//     policies are compared first, by their p99, because retries slow only the tail.
 //
-// Engines that failed a check are left out first. There is no answer from a simulation of work that
-// its model does not price.
+// Engines that failed a check are left out first. A simulation of work that its model does not
+// price gives no node count, and ranks no engines.
 
 import { isNearTie } from "../../../../reports/analysis/quorum/latency.ts";
-import { formatCountWithNoun } from "../../../../reports/format.ts";
+import { formatCountWithNoun, formatNanoseconds } from "../../../../reports/format.ts";
 import type { QuorumSizing } from "../../../../reports/model/commands/quorum.ts";
 import { describeUnmodelledWork } from "../../../../reports/text/quorum/simulated-values.ts";
 import { isInProcess, isSimulated, startsNodeProcesses } from "../../../targets.ts";
@@ -24,18 +26,22 @@ import {
   requiresLossTolerance,
 } from "../advice.ts";
 import { type Findings, hasRequirements, offersFanOut } from "../findings.ts";
+import { describeConflicts } from "../lost-updates.ts";
 import { countNodes, getSharedFactors, nameEngine, type Question } from "../questions.ts";
-import { estimateMedian, nameError } from "../single-run.ts";
+import { estimateMedian, getError, nameError } from "../single-run.ts";
 import {
   describeClientChanges,
+  describeFastest,
   describeNarrowMargin,
   describeRejectedClient,
   describeRowNodeLoss,
-  describeShortfalls,
   formatQuorumName,
   formatWithClient,
+  listOptOuts,
+  STALE_READS,
 } from "./answer.ts";
 import { describeSharedCores, planConfirmation, planRealComparison } from "./confirm.ts";
+import { describeShortfalls } from "./shortfalls.ts";
 
 export interface Sizing {
   readonly document: QuorumSizing;
@@ -50,7 +56,8 @@ export interface Sizing {
 /** Whether the questions of a command get an answer across engines and numbers of nodes. */
 export function needsSizing(questions: readonly Question[]): boolean {
   const [{ values, factors }] = questions as [Question];
-  const isAsked = (factors.engine ?? values.nodes ?? values.rate) !== undefined;
+  const isAsked =
+    (factors.engine ?? factors.conflicts ?? values.nodes ?? values.rate) !== undefined;
   // The engine and the nodes of a running cluster are given.
   return isAsked && hasRequirements(questions[0]!) && !values.target.includes(":");
 }
@@ -80,13 +87,11 @@ function refuseUnmodelled(group: readonly Findings[]): Sizing | undefined {
   const checked = group.flatMap(({ advice, isWithheld }) => (isWithheld ? [] : advice!.checked));
   const work = checked.flatMap(({ row }) => row.unmodelledWork ?? []);
   const hasRate = group[0]!.question.run.offer.kind === "open";
-  const hasEngines = new Set(group.map(({ question }) => nameEngine(question))).size > 1;
   const { requirements } = group[0]!.question;
   const mayQualify = checked.some((each) => mayQualifyIfFaster(each, requirements));
-  if (work.length === 0 || !(hasRate || hasEngines) || !mayQualify) return undefined;
-  const refusal = hasRate ? "there is no node count" : "the engines cannot be compared";
+  if (work.length === 0 || !hasRate || !mayQualify) return undefined;
   const text =
-    `Undecided: ${refusal}, because ${describeUnmodelledWork(work)}. ` +
+    `Undecided: there is no node count, because ${describeUnmodelledWork(work)}. ` +
     "Measure real nodes with --target processes.";
   const { args, notes = [] } = planRealComparison(group) ?? {};
   return refuseSizing(group, { status: "undecided", text, about: notes, confirm: args });
@@ -104,20 +109,23 @@ function compareCombinations(group: readonly Findings[]): Sizing {
   const obstacle = explainMissingCount(question, group);
   const hasCount = obstacle === undefined && question.run.offer.kind === "open";
   const engines = tied.map((each) => {
-    return { engine: nameEngine(each.question), ...identifyRecommendation(each.advice!.best!) };
+    const named = { engine: nameEngine(each.question), conflicts: each.question.cluster.conflicts };
+    return { ...named, ...identifyRecommendation(each.advice!.best!) };
   });
   const mayBeStale =
     question.requirements.staleness === undefined &&
     tied.some((each) => !each.advice!.best!.promisesFresh);
   const text = [
     `Recommended: ${formatChoices(tied, hasCount)}.`,
-    tied.length > 1 ? `The engines differ by less than ${nameError(question)}.` : undefined,
+    explainTie(tied),
+    ...describeEach(tied, (row) => describeConflicts(getRecommendedValues(row))),
     ...describeEach(tied, describeClientChanges),
     obstacle,
     ...describeEach(tied, describeNarrowMargin),
     ...describeEach(tied, describeRowNodeLoss),
     suggestDurable(tied),
-    mayBeStale ? "Reads may be stale; --staleness limits that." : undefined,
+    mayBeStale ? STALE_READS : undefined,
+    describeFastest(leader.advice!, question.requirements),
     describeFanOut(tied),
   ];
   const confirmation = planConfirmation(tied);
@@ -138,25 +146,51 @@ function compareCombinations(group: readonly Findings[]): Sizing {
 function chooseCombinations(group: readonly Findings[]) {
   const met = group.filter(({ advice }) => advice!.best !== undefined);
   const nodes = Math.min(...met.map(({ question }) => countNodes(question)));
-  const smallest = met.filter(({ question }) => countNodes(question) === nodes);
+  const smallest = selectPolicies(met.filter(({ question }) => countNodes(question) === nodes));
   const [leader] = smallest.toSorted((a, b) => estimate(a).value - estimate(b).value);
   const tied = smallest.filter((each) => {
-    // Without costs, no engine takes any time.
-    if (leader!.advice!.best!.hasNoCapacity) return true;
-    return isNearTie(estimate(each), estimate(leader!)) || keptUpInSurvey(each, leader!);
+    const { hasNoCapacity, unmodelledWork, conflicts } = leader!.advice!.best!;
+    // Without costs no engine takes any time, and the time of unmodelled work is unknown.
+    if ((hasNoCapacity || unmodelledWork) && each.advice!.best!.conflicts === conflicts)
+      return true;
+    return isNearTie(estimate(each), estimate(leader!));
   });
   return { nodes, leader, tied };
 }
 
-/**
- * On real nodes, the run with a setting's client is a second sample. An engine is slower only if
- * the survey, whose values the grid shows, has found the same.
- */
-function keptUpInSurvey(findings: Findings, leader: Findings): boolean {
-  if (isSimulated(leader.question.run)) return false;
-  const own = estimateMedian(findings.advice!.best!, findings.question);
-  const other = estimateMedian(leader.advice!.best!, leader.question);
-  return own.value < other.value || isNearTie(own, other);
+function selectPolicies(all: readonly Findings[]): Findings[] {
+  const [lowest] = all.map(estimateTail).sort((a, b) => a.value - b.value);
+  const fast = all.filter((each) => isNearTie(estimateTail(each), lowest!));
+  return all.filter((each) => fast.some((other) => sharePolicy(each, other)));
+}
+
+function sharePolicy(a: Findings, b: Findings): boolean {
+  return a.question.cluster.conflicts === b.question.cluster.conflicts;
+}
+
+function estimateTail({ question, advice }: Findings) {
+  const row = getRecommendedValues(advice!.best!);
+  const value = Math.max(row.readLatencyNs.p99, row.writeLatencyNs.p99);
+  return { value, error: getError(row, question).p99 };
+}
+
+/** The link explains a tie if it takes this share of the slower requests. */
+const LINK_SHARE_MIN = 0.75;
+
+/** Says why several combinations are recommended. */
+function explainTie(tied: readonly Findings[]): string | undefined {
+  const [{ question, advice }] = tied as readonly [Findings];
+  if (tied.length === 1) return undefined;
+  const hasEngines = tied.some((each) => nameEngine(each.question) !== nameEngine(question));
+  const { readLatencyNs, writeLatencyNs, unmodelledWork } = getRecommendedValues(advice!.best!);
+  const { p99, linkNs = 0 } =
+    readLatencyNs.p99 > writeLatencyNs.p99 ? readLatencyNs : writeLatencyNs;
+  if (hasEngines && linkNs >= LINK_SHARE_MIN * p99) {
+    const share = `${formatNanoseconds(linkNs)} of a p99 of ${formatNanoseconds(p99)}`;
+    return `The engine matters little, because the link between data centres takes ${share}.`;
+  }
+  if (hasEngines && unmodelledWork) return "The simulation cannot rank the engines.";
+  return `The ${hasEngines ? "engines" : "policies"} differ by less than ${nameError(question)}.`;
 }
 
 function explainRejection(findings: Findings, leader: Findings | undefined): string {
@@ -167,8 +201,12 @@ function explainRejection(findings: Findings, leader: Findings | undefined): str
     return `its closest setting is ${formatQuorumName(nearest.row)}, but ${misses}`;
   }
   if (countNodes(question) > countNodes(leader!.question)) return "it has more nodes than needed";
-  const percent = Math.round(100 * (estimate(findings).value / estimate(leader!).value - 1));
-  return `its median latency is ${percent} % higher than that of ${formatEngines([leader!])}`;
+  const isTail =
+    !sharePolicy(findings, leader!) && selectPolicies([findings, leader!]).length === 1;
+  const [own, lowest] = [findings, leader!].map(isTail ? estimateTail : estimate);
+  const percent = Math.round(100 * (own!.value / lowest!.value - 1));
+  const latency = isTail ? "p99" : "median latency";
+  return `its ${latency} is ${percent} % higher than that of ${formatRivals([leader!])}`;
 }
 
 /** Says how to rule out the loss of acknowledged writes, if the answer allows it. */
@@ -177,10 +215,10 @@ function suggestDurable(tied: readonly Findings[]): string | undefined {
   const rows = tied.map(({ advice }) => advice!.best!);
   if (!requiresLossTolerance(requirements)) {
     const isAvoidable = rows.some((row) => row.n > 2 && !isDurable(row, { surviveNodes: 1 }));
-    return isAvoidable ? "--survive nodes=1 --durable rules that out." : undefined;
+    return isAvoidable ? "--survive nodes=1 rules that out." : undefined;
   }
   if (rows.every((row) => isDurable(row, requirements))) return undefined;
-  return "Add --durable to rule that out.";
+  return "Remove --allow-lost-writes to rule that out.";
 }
 
 /** Returns the closest setting that may be too slow only because real nodes share cores. */
@@ -227,8 +265,8 @@ function explainMissingCount(question: Question, group: readonly Findings[]): st
 /** Formats `lsm or rocksdb on 3 nodes, with QUORUM`, or each engine with its own setting. */
 function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
   const where = hasCount ? ` on ${formatNodes(tied[0]!.question)}` : "";
-  const bySetting = Map.groupBy(tied, ({ advice }) => {
-    return formatWithClient(advice!.best!);
+  const bySetting = Map.groupBy(tied, ({ question, advice }) => {
+    return formatSetting(question, formatWithClient(advice!.best!));
   });
   const choices = [...bySetting].map(([setting, same]) => {
     return `${formatEngines(same)}${where}, with ${setting}`;
@@ -237,21 +275,35 @@ function formatChoices(tied: readonly Findings[], hasCount: boolean): string {
 }
 
 /** Describes the recommended settings at once, or for each engine if they differ. */
-function describeEach(tied: readonly Findings[], describe: typeof describeNarrowMargin) {
+function describeEach(tied: readonly Findings[], describe: typeof describeClientChanges) {
   const byText = Map.groupBy(tied, ({ advice, question }) => {
     return describe(advice!.best!, question.requirements);
   });
   return [...byText].map(([text, same]) => {
-    return byText.size === 1 ? text : text && `With ${formatEngines(same)}: ${text}`;
+    return byText.size === 1 ? text : text && `With ${formatRivals(same)}: ${text}`;
   });
 }
 
 function formatEngines(all: readonly Findings[]): string {
-  return all.map(({ question }) => nameEngine(question)).join(" or ");
+  return [...new Set(all.map(({ question }) => nameEngine(question)))].join(" or ");
+}
+
+/** Names the engines, and their conflict policies if these are compared too. */
+function formatRivals(all: readonly Findings[]): string {
+  return all.map(({ question }) => nameEngine(question) + formatPolicy(question)).join(" or ");
+}
+
+function formatPolicy({ factors }: Question): string {
+  return factors.conflicts === undefined ? "" : ` under ${factors.conflicts}`;
+}
+
+function formatSetting({ factors }: Question, setting: string): string {
+  if (factors.conflicts === "linearizable") return "conflicts linearizable";
+  return factors.conflicts === undefined ? setting : `conflicts ${factors.conflicts} at ${setting}`;
 }
 
 function formatCombination({ question }: Findings): string {
-  return `${nameEngine(question)} on ${formatNodes(question)}`;
+  return `${nameEngine(question)}${formatPolicy(question)} on ${formatNodes(question)}`;
 }
 
 function formatNodes(question: Question): string {
@@ -260,7 +312,9 @@ function formatNodes(question: Question): string {
   return centres.length === 1 ? total : `${total} (${centres.join(", ")})`;
 }
 
-function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status" | "text"> {
+function describeFailure(
+  group: readonly Findings[],
+): Pick<QuorumSizing, "status" | "text" | "confirm"> {
   const [{ question, isWithheld, answer }] = group as [Findings];
   if (isWithheld) return { status: "undecided", text: answer!.text };
   const unconfirmed = group.find(findUnconfirmed);
@@ -278,10 +332,17 @@ function describeFailure(group: readonly Findings[]): Pick<QuorumSizing, "status
   const name = `${formatCombination(owner)}, with ${formatQuorumName(nearest.row)}`;
   const misses = describeShortfalls(nearest, requirements);
   if (isUndecided(nearest, requirements))
-    return { status: "undecided", text: `Undecided: ${name}, may qualify, but ${misses}.` };
+    return {
+      status: "undecided",
+      text: `Undecided: ${name}, may qualify, but ${misses}.`,
+      ...(nearest.shortfalls.some((each) => "modelError" in each) && {
+        confirm: planRealComparison([owner])?.args,
+      }),
+    };
   const text = [
     `Nothing meets all requirements. The closest is ${name}, but ${misses}.`,
     ...describeRejectedClient(nearest.row, requirements),
+    ...listOptOuts([nearest], requirements),
   ];
   return { status: "unmet", text: text.join(" ") };
 }

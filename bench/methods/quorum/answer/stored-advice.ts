@@ -1,13 +1,13 @@
 // Converts the recommendation for one question into the data that a result stores for its report.
 
 import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
+import type { QuorumSpeed } from "../../../../reports/model/commands/quorum-row.ts";
 import type {
   CheckedSetting,
   StoredQuorumAdvice,
 } from "../../../../reports/model/quorum-advice.ts";
 import {
   type CheckedQuorum,
-  getP99LimitNs,
   getRecommendedValues,
   isDurable,
   isUndecided,
@@ -15,8 +15,10 @@ import {
   type QuorumRequirements,
   type Shortfall,
 } from "../advice.ts";
-import { describeRequirements, describeShortfall, listQuorumCaveats } from "./answer.ts";
+import { getP99LimitNs, type LatencyLimits } from "../latency-limits.ts";
+import { describeRequirements, listQuorumCaveats } from "./answer.ts";
 import { hasOwnClient, nameClient } from "./read-mode.ts";
+import { describeShortfall } from "./shortfalls.ts";
 import { describeConcession, listTradeoffs } from "./tradeoffs.ts";
 
 /** @param rowIndexes for each checked setting, the index of its first row in the result */
@@ -38,7 +40,7 @@ export function toStoredAdvice(
       ...(row === advice.nearest?.row && { isClosest: true }),
       ...(tradeoffs.includes(row) && { concession: describeConcession(checked, required) }),
       ...(isOverallChoice && row === advice.best && { isOverallChoice }),
-      ...(duringLoss?.length && { outage: summarizeOutage(duringLoss) }),
+      ...(duringLoss?.length && { outage: summarizeOutage(duringLoss, required) }),
       misses: shortfalls.map((shortfall) => {
         return { kind: classifyShortfall(shortfall), text: describeShortfall(shortfall, required) };
       }),
@@ -73,8 +75,17 @@ function summarizeClient({ mode, row }: NonNullable<QuorumRow["client"]>) {
   };
 }
 
-export function summarizeOutage(runs: NonNullable<QuorumRow["duringLoss"]>) {
-  const p99s = runs.flatMap((run) => [run.readLatencyNs.p99, run.writeLatencyNs.p99]);
+/** Returns the requests whose latency the user has limited, or else all. */
+export function selectLimitedSides(limits: LatencyLimits): readonly ("reads" | "writes")[] {
+  const all = ["reads", "writes"] as const;
+  const limited = all.filter((side) => Number.isFinite(getP99LimitNs(side, limits)));
+  return limited.length > 0 ? limited : all;
+}
+
+export function summarizeOutage(runs: readonly QuorumSpeed[], limits: LatencyLimits) {
+  const p99s = selectLimitedSides(limits).flatMap((side) => {
+    return runs.map((run) => (side === "reads" ? run.readLatencyNs : run.writeLatencyNs).p99);
+  });
   return { p99Ns: Math.max(...p99s), isOverloaded: runs.some(({ overloaded }) => overloaded) };
 }
 
@@ -99,6 +110,8 @@ function classifyShortfall(shortfall: Shortfall): CheckedSetting["misses"][numbe
       return "overload";
     case "staleness":
       return "staleness";
+    case "lostUpdates":
+      return "lost-updates";
     case "durable":
       return "durability";
     case "survive":

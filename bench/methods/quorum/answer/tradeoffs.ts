@@ -8,7 +8,6 @@
 import { formatDuration, joinWithConjunction } from "../../../../reports/format.ts";
 import {
   type CheckedQuorum,
-  getP99LimitNs,
   isDurable,
   isUndecided,
   listMissed,
@@ -18,6 +17,7 @@ import {
   recommendQuorum,
   type Shortfall,
 } from "../advice.ts";
+import { getP99LimitNs } from "../latency-limits.ts";
 
 /** Returns the best setting for each trade-off; none if a setting may meet everything. */
 export function listTradeoffs(
@@ -57,6 +57,7 @@ export function describeConcession(
     p99: `slower ${nameSides(["p99"])}`,
     rate: "a lower rate",
     staleness: "stale reads",
+    "lost updates": "lost updates",
     survival: `failed ${nameSides(["survive", "surviveCentres"])} in an outage`,
     durability: "lost writes in an outage",
   };
@@ -71,25 +72,26 @@ const GOALS: Readonly<Record<RequirementKind, string>> = {
   p99: "meets the limit on p99",
   rate: "keeps up with the load",
   staleness: "has reads that are fresh enough",
-  survival: "survives the loss",
-  durability: "keeps its writes in the loss",
+  "lost updates": "loses few enough updates",
+  survival: "keeps serving during the loss",
+  durability: "keeps all acknowledged writes",
 };
 
 /**
  * Returns a clause on the requirements that no setting meets together.
  *
- * @param wanMs the one-way latency between data centres; 0 if there is only one
+ * @param distancesMs the one-way latencies between data centres
  */
 export function explainConflict(
   checked: readonly CheckedQuorum[],
   required: QuorumRequirements,
-  wanMs: number,
+  distancesMs: readonly number[],
 ): string {
   const kinds = [...new Set(checked.flatMap(listMissed))];
   const isUnmet = (set: readonly RequirementKind[]) => {
     return checked.every((each) => listMissed(each).some((kind) => set.includes(kind)));
   };
-  const needsDistance = (kind: RequirementKind) => {
+  const needsDistance = (kind: RequirementKind, wanMs: number) => {
     const meeting = checked.filter((each) => !listMissed(each).includes(kind));
     const isSlow = (each: Shortfall) => {
       // A round trip that fits into the limit is not the cause.
@@ -99,8 +101,9 @@ export function explainConflict(
     return meeting.length > 0 && meeting.every(({ shortfalls }) => shortfalls.some(isSlow));
   };
   const single = kinds.find((kind) => isUnmet([kind]));
-  const distant = (["staleness", "durability"] as const).find(needsDistance);
-  if (single === undefined && distant !== undefined && wanMs > 0) {
+  for (const wanMs of distancesMs.filter((ms) => ms > 0).sort((a, b) => b - a)) {
+    const distant = (["staleness", "durability"] as const).find((it) => needsDistance(it, wanMs));
+    if (single !== undefined || distant === undefined) continue;
     const subject = distant === "staleness" ? "fresh reads" : "durable writes";
     const roundTrip = formatDuration(2 * wanMs).replace(/\.0+(?=\s)/, "");
     return `${subject} need a round trip between data centres (${roundTrip})`;

@@ -1,5 +1,5 @@
-// Chooses the settings that run with a user's client. The survey's own client lacks digests and
-// read repair, and either can make a setting faster or slower. These settings get one, in turn:
+// Chooses the settings that need a client. A setting that is too slow with the client of the survey
+// may qualify with another one. These settings get a client, in turn:
 //
 //  1. A setting that was only too slow, if it could win. It cannot if a smaller quorum may qualify.
 //  2. The best setting. Its new values can make another setting the best.

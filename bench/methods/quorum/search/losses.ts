@@ -2,6 +2,7 @@
 // the worst staleness, because isolated nodes still answer. Killed nodes show the worst latency and
 // capacity, because the others take over their load and store their hints.
 
+import { getCentreDelayMs } from "../../../../cluster/transport/wan.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { ROUND_TRIPS_MIN } from "../../../../reports/text/quorum/warnings.ts";
 import type { PlannedRun, RunFault } from "../../../plan/planned-run.ts";
@@ -30,16 +31,19 @@ interface Loss {
 }
 
 /**
- * Lists the losses that may be the worst. Data centres with as many nodes and replicas are alike,
- * so only the last of them is lost first. The slow last node is never lost.
+ * Lists the losses that may be the worst. Of the data centres that are alike in their nodes,
+ * replicas, clients and distances, only the last is lost first. The slow last node is never lost.
  */
 function listLosses(
-  { nodes, replicas, slow }: MeasuredCluster,
+  { nodes, replicas, slow, wanPairsMs, clientCentres }: MeasuredCluster,
   { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
 ): Loss[] {
   const homes = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
   const slowCentre = slow === undefined ? undefined : homes.pop();
-  const describe = (dc: string) => `${nodes[dc]} ${replicas[dc]} ${dc === slowCentre}`;
+  const describe = (dc: string) => {
+    const traits = [nodes[dc], replicas[dc], clientCentres?.includes(dc), dc === slowCentre];
+    return wanPairsMs ? dc : traits.join();
+  };
   // Each choice takes all that it can from one data centre, and the rest from the largest others.
   const choose = (all: readonly { name: string; dc: string }[], count: number) => {
     if (count === 0) return [];
@@ -50,7 +54,7 @@ function listLosses(
     });
     return [...new Map(choices.map((of) => [of.join(), of])).values()];
   };
-  const centres = listClientCentres(replicas)
+  const centres = listClientCentres({ replicas })
     .filter((dc) => dc !== slowCentre)
     .map((dc) => ({ name: dc, dc }));
   const members = homes.map((dc, i) => ({ name: `n${i + 1}`, dc }));
@@ -84,15 +88,26 @@ export function planPartitionRuns(
   });
 }
 
-/** Each run has the load of `run`. The clients of a lost data centre move to the others. */
+/**
+ * Each run has the load of `run`. The clients of a lost data centre move to the others. If none
+ * are left, all move to the nearest standby, because local quorums of several would not overlap.
+ */
 export function planKillRuns(run: PlannedRun, required: QuorumRequirements): PlannedRun[] {
   const { detectionMs } = getStoreTarget(run.target);
   if (detectionMs === undefined) return [];
-  const centres = listClientCentres(run.cluster!.replicas);
-  return listLosses(run.cluster!, required).map(({ kind, of }) => ({
+  const cluster = run.cluster!;
+  const moveClients = (lost: readonly string[]) => {
+    const listLeft = (all: readonly string[]) => all.filter((dc) => !lost.includes(dc));
+    const left = listLeft(listClientCentres(cluster));
+    const standbys = listLeft(listClientCentres({ replicas: cluster.replicas }));
+    const getDistance = (dc: string) => getCentreDelayMs(cluster, lost[0]!, dc);
+    const nearest = standbys.toSorted((a, b) => getDistance(a) - getDistance(b)).slice(0, 1);
+    return { ...cluster, clientCentres: left.length > 0 ? left : nearest };
+  };
+  return listLosses(cluster, required).map(({ kind, of }) => ({
     ...run,
     faults: [{ kind, atMs: 0, of }],
-    detectionMs: detectionMs + 2 * run.cluster!.wanMs,
-    ...(kind === "dc-loss" && { clientCentres: centres.filter((dc) => !of.includes(dc)) }),
+    detectionMs: detectionMs + 2 * cluster.wanMs,
+    ...(kind === "dc-loss" && { cluster: moveClients(of) }),
   }));
 }

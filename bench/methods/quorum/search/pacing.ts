@@ -35,7 +35,7 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   // If few operations were requested, use fewer clients, so that this run takes no longer to
   // simulate.
   const maxClients = Math.max(OPERATIONS_MIN, workload.operations) / OPERATIONS_PER_CLIENT;
-  const centres = listClientCentres(run.cluster!.replicas).length;
+  const centres = listClientCentres(run.cluster!).length;
   const clients = Math.min(run.clients, Math.max(centres, Math.floor(maxClients)));
   const operations = Math.max(OPERATIONS_MIN, clients * OPERATIONS_PER_CLIENT);
   const thinkMs = Math.max(stepMs, (offer.kind === "closed" && offer.thinkMs) || 0);

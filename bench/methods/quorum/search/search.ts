@@ -5,7 +5,7 @@
 //     Each level that the user named is searched by itself, so that it has a row. With
 //     `--level`, only the named levels are tried.
 //  2. If the best pair can lose acknowledged writes during a loss, the cheapest pairs that cannot
-//     are added.
+//     are added. If the user has not asked for fresh reads, so is the fastest pair without them.
 //  3. If no setting qualifies, the weakest ones are added, and each trade-off (tradeoffs.ts) is
 //     measured with the lost nodes killed.
 //  4. The settings that the answer may name get their clients (clients.ts). The answer's setting
@@ -14,7 +14,7 @@
 
 import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
 import {
-  type ByCentre,
+  type Placement,
   quorumsAlwaysOverlap,
   sumCentreCounts,
 } from "../../../stores/cluster/measured-cluster.ts";
@@ -25,32 +25,33 @@ import {
   recommendQuorum,
   requiresLossTolerance,
 } from "../advice.ts";
-import { describeShortfalls, formatQuorumName } from "../answer/answer.ts";
+import { formatQuorumName } from "../answer/answer.ts";
+import { describeShortfalls } from "../answer/shortfalls.ts";
 import { listTradeoffs } from "../answer/tradeoffs.ts";
 import { considersFanOut } from "../fan-out.ts";
 import {
   explainImpossibleLevel,
+  type GivenLevels,
+  identifyLevel,
   listDurableLevels,
   listSurvivingLevels,
   type Quorum,
   walkStalenessBoundary,
 } from "../pairs.ts";
-import type { GivenLevels, Question } from "../questions.ts";
+import type { Question } from "../questions.ts";
 import { computeGuarantees } from "../summary.ts";
 import type { QuorumSurvey } from "./survey.ts";
 
 /** Measures all settings that the answer needs. Resolves to whether that includes skipped ones. */
 export async function surveyQuestion(survey: QuorumSurvey, question: Question): Promise<boolean> {
-  const {
-    cluster: { replicas },
-    levels,
-    requirements,
-  } = question;
+  const { cluster: placement, levels, requirements } = question;
   await survey.measure((await planSurvey(question)).quorums);
   if (levels !== undefined && !levels.isTied) {
     if (requirements.staleness !== undefined)
-      await surveyLevels(survey, replicas, requirements, levels);
-    await surveyDurableLevels(survey, replicas, requirements, levels);
+      await surveyLevels(survey, placement, requirements, levels);
+    await surveyDurableLevels(survey, placement, requirements, levels);
+    if (requirements.isStalenessImplied)
+      await survey.measureNew(listFastestPair(placement, requirements, levels));
   }
   const measuresSkipped = await surveyTradeoffs(survey, question);
   await survey.measureClients(considersFanOut(question));
@@ -66,19 +67,19 @@ async function surveyTradeoffs(survey: QuorumSurvey, question: Question): Promis
   const measuresSkipped = levels === undefined && requirements.durable === true;
   if (measuresSkipped) await survey.measureNew(listCounts(Number(question.values.n)));
   if (levels !== undefined && !levels.isTied)
-    await survey.measureNew(listWeakestPairs(cluster.replicas, requirements, levels));
+    await survey.measureNew(listWeakestPairs(cluster, requirements, levels));
   await survey.measureTradeoffs();
   return measuresSkipped;
 }
 
 /** The search along the limit on staleness skips the pairs that are best without that limit. */
 function listWeakestPairs(
-  replicas: ByCentre,
+  placement: Placement,
   requirements: QuorumRequirements,
   given: GivenLevels,
 ): Quorum[] {
   if (requirements.staleness === undefined) return [];
-  const surviving = listSurvivingLevels(replicas, requirements);
+  const surviving = listSurvivingLevels(placement, requirements);
   const { reads = surviving, writes = surviving } = given;
   if (reads.length === 0 || writes.length === 0) return [];
   const pick = (levels: readonly Level[], i: number) => ({ level: levels[i] ?? levels[0]! });
@@ -97,20 +98,15 @@ export interface SurveyPlan {
 }
 
 export async function planSurvey(question: Question): Promise<SurveyPlan> {
-  const {
-    values,
-    cluster: { replicas },
-    levels,
-    requirements,
-  } = question;
+  const { values, cluster: placement, levels, requirements } = question;
   if (levels === undefined)
-    return skipExcluded(listCounts(Number(values.n)), replicas, requirements);
+    return skipExcluded(listCounts(Number(values.n)), placement, requirements);
   if (levels.isTied) {
     const quorums = levels.reads!.map((level) => ({ read: { level }, write: { level } }));
     return { quorums, leftOut: [] };
   }
   const plans = await Promise.all(
-    splitNamedLevels(levels).map((part) => planLevels(replicas, requirements, part)),
+    splitNamedLevels(levels).map((part) => planLevels(placement, requirements, part)),
   );
   return {
     quorums: plans.flatMap(({ quorums }) => quorums),
@@ -127,30 +123,40 @@ function splitNamedLevels(given: GivenLevels): GivenLevels[] {
 }
 
 async function planLevels(
-  replicas: ByCentre,
+  placement: Placement,
   requirements: QuorumRequirements,
   levels: GivenLevels,
 ): Promise<SurveyPlan> {
   if (requirements.staleness === undefined) {
-    const usual = listUsualPairs(replicas, levels);
+    const usual = listUsualPairs(placement, levels);
     // Whether the search for durable pairs is needed depends on the best of the other pairs.
-    const { quorums, leftOut } = skipExcluded(usual.quorums, replicas, {
+    const { quorums, leftOut } = skipExcluded(usual.quorums, placement, {
       ...requirements,
       durable: false,
     });
     return { quorums, leftOut: [...usual.leftOut, ...leftOut] };
   }
   // The search path is known in advance only up to the first pair whose staleness must be measured.
-  const surviving = listSurvivingLevels(replicas, requirements);
+  const surviving = listSurvivingLevels(placement, requirements);
   const quorums: Quorum[] = [];
   let isKnown = true;
   await walkStalenessBoundary(levels.reads ?? surviving, levels.writes ?? surviving, (quorum) => {
-    if (isKnown) quorums.push(quorum);
-    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
+    const isFresh = quorumsAlwaysOverlap(placement, quorum);
+    if (isKnown && (isFresh || showsStalePairs(requirements, levels))) quorums.push(quorum);
     isKnown &&= isFresh || requirements.staleness === 0;
     return isFresh;
   });
-  return { quorums, leftOut: [] };
+  const fastest = showsStalePairs(requirements, levels)
+    ? []
+    : listFastestPair(placement, requirements, levels).filter((pair) => {
+        return !quorumsAlwaysOverlap(placement, pair);
+      });
+  return { quorums: [...quorums, ...fastest], leftOut: [] };
+}
+
+/** Unless the user asks about staleness or names levels, the fastest pair stands for the stale. */
+function showsStalePairs({ isStalenessImplied }: QuorumRequirements, given: GivenLevels): boolean {
+  return !isStalenessImplied || (given.reads ?? given.writes) !== undefined;
 }
 
 /**
@@ -159,12 +165,16 @@ async function planLevels(
  */
 function skipExcluded(
   quorums: readonly Quorum[],
-  replicas: ByCentre,
+  placement: Placement,
   required: QuorumRequirements,
 ): SurveyPlan {
   const reasons = quorums.map((quorum) => {
     const level = quorum.read.level === quorum.write.level ? (quorum.read.level ?? null) : null;
-    const setting = { ...computeGuarantees(replicas, quorum), n: sumCentreCounts(replicas), level };
+    const setting = {
+      ...computeGuarantees(placement, quorum),
+      n: sumCentreCounts(placement.replicas),
+      level,
+    };
     const shortfalls = findComputedShortfalls(setting, required);
     if (shortfalls.length === 0) return undefined;
     return `${formatQuorumName(setting)}: ${describeShortfalls({ shortfalls }, required)}`;
@@ -183,21 +193,21 @@ function listCounts(n: number): Quorum[] {
 /** Measures the pairs of levels that may meet the requirements at the lowest latency. */
 async function surveyLevels(
   survey: QuorumSurvey,
-  replicas: ByCentre,
+  placement: Placement,
   requirements: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  const surviving = listSurvivingLevels(replicas, requirements);
+  const surviving = listSurvivingLevels(placement, requirements);
   for (const { reads = surviving, writes = surviving } of splitNamedLevels(given))
-    await surveyBoundary(survey, replicas, requirements, { reads, writes });
+    await surveyBoundary(survey, placement, requirements, { reads, writes, given });
   if (recommendQuorum(survey.summarize(), { ...requirements, durable: false }).best !== undefined)
     return;
   // A pair that guarantees fresh reads may violate fewer requirements, even though its requests
   // fail during a loss.
-  const all = listSurvivingLevels(replicas, {});
+  const all = listSurvivingLevels(placement, {});
   const alwaysFresh: Quorum[] = [];
   await walkStalenessBoundary(given.reads ?? all, given.writes ?? all, (quorum) => {
-    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
+    const isFresh = quorumsAlwaysOverlap(placement, quorum);
     if (isFresh) alwaysFresh.push(quorum);
     return isFresh;
   });
@@ -207,37 +217,48 @@ async function surveyLevels(
 /** Adds the cheapest pairs whose acknowledged writes survive the losses, if the best does not. */
 async function surveyDurableLevels(
   survey: QuorumSurvey,
-  replicas: ByCentre,
+  placement: Placement,
   required: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
   if (!requiresLossTolerance(required)) return;
   const { best } = recommendQuorum(survey.summarize(), { ...required, durable: false });
   if (best !== undefined && isDurable(best, required)) return;
-  const reads = given.reads ?? listSurvivingLevels(replicas, required);
-  const writes = listDurableLevels(replicas, required, given.writes);
-  if (required.staleness !== undefined) {
-    return surveyBoundary(survey, replicas, required, { reads, writes });
-  }
-  const read = reads[0];
-  const write = writes[0];
-  if (read === undefined || write === undefined) return;
-  await survey.measureNew([{ read: { level: read }, write: { level: write } }]);
+  if (required.staleness === undefined)
+    return survey.measureNew(listFastestPair(placement, { ...required, durable: true }, given));
+  const reads = given.reads ?? listSurvivingLevels(placement, required);
+  const writes = listDurableLevels(placement, required, given.writes);
+  return surveyBoundary(survey, placement, required, { reads, writes, given });
+}
+
+/** Returns the weakest pair that survives the losses as required, if there is one. */
+function listFastestPair(
+  placement: Placement,
+  required: QuorumRequirements,
+  given: GivenLevels,
+): Quorum[] {
+  const surviving = listSurvivingLevels(placement, required);
+  const [read] = given.reads ?? surviving;
+  const [write] = required.durable
+    ? listDurableLevels(placement, required, given.writes)
+    : (given.writes ?? surviving);
+  return read && write ? [{ read: { level: read }, write: { level: write } }] : [];
 }
 
 /** Measures the pairs along the boundary of the staleness limit (see pairs.ts). */
 async function surveyBoundary(
   survey: QuorumSurvey,
-  replicas: ByCentre,
-  { staleness }: QuorumRequirements,
-  { reads, writes }: Readonly<Record<"reads" | "writes", readonly Level[]>>,
+  placement: Placement,
+  required: QuorumRequirements,
+  { reads, writes, given }: Record<"reads" | "writes", readonly Level[]> & { given: GivenLevels },
 ): Promise<void> {
   let next: Quorum[] = [];
   await walkStalenessBoundary(reads, writes, async (quorum) => {
-    next.push(quorum);
-    if (quorumsAlwaysOverlap(replicas, quorum)) return true;
+    const overlaps = quorumsAlwaysOverlap(placement, quorum);
+    if (overlaps || showsStalePairs(required, given)) next.push(quorum);
+    if (overlaps) return true;
     // No finite number of reads can prove that reads are never stale.
-    if (staleness === 0) return false;
+    if (required.staleness === 0) return false;
     await survey.measureNew(next);
     next = [];
     return survey.isFresh(quorum);
@@ -254,12 +275,18 @@ const MIXED_PAIRS: readonly Quorum[] = [
   { read: { level: "LOCAL_QUORUM" }, write: { level: "QUORUM" } },
 ];
 
+/** Of the levels that wait for the same replicas, only the first is measured. */
+const LEVELS_BY_FAMILIARITY: readonly Level[] = [
+  ...(["ONE", "QUORUM", "ALL", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM"] as const),
+  ...(["TWO", "THREE"] as const),
+];
+
 /**
  * Lists the pairs to measure without a staleness limit: each level for both reads and writes, plus
  * common mixed pairs.
  */
-function listUsualPairs(replicas: ByCentre, { reads, writes }: GivenLevels): SurveyPlan {
-  const all = listSurvivingLevels(replicas, {});
+function listUsualPairs(placement: Placement, { reads, writes }: GivenLevels): SurveyPlan {
+  const all = listSurvivingLevels(placement, {});
   if (reads !== undefined || writes !== undefined) {
     const quorums = (reads ?? all).flatMap((read) => {
       return (writes ?? all).map((write) => ({ read: { level: read }, write: { level: write } }));
@@ -267,12 +294,16 @@ function listUsualPairs(replicas: ByCentre, { reads, writes }: GivenLevels): Sur
     return { quorums, leftOut: [] };
   }
   const leftOut: string[] = [];
-  const symmetric = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
-    const problem = explainImpossibleLevel(replicas, level, "read");
-    if (problem === undefined) return [{ read: { level }, write: { level } }];
-    leftOut.push(problem);
-    return [];
+  const firstByNeed = new Map<string, Level>();
+  const symmetric = LEVELS_BY_FAMILIARITY.filter((level) => {
+    const problem = explainImpossibleLevel(placement, level, "read");
+    const first = problem ?? firstByNeed.getOrInsert(identifyLevel(placement, level), level);
+    if (first !== level) leftOut.push(problem ?? `${level} is the same setting as ${first}`);
+    return first === level;
   });
-  const hasOneCentre = Object.keys(replicas).length === 1;
-  return { quorums: hasOneCentre ? symmetric : [...symmetric, ...MIXED_PAIRS], leftOut };
+  const quorums = LEVELS.flatMap((level) => {
+    return symmetric.includes(level) ? [{ read: { level }, write: { level } }] : [];
+  });
+  const hasOneCentre = Object.keys(placement.replicas).length === 1;
+  return { quorums: hasOneCentre ? quorums : [...quorums, ...MIXED_PAIRS], leftOut };
 }

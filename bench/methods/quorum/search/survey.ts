@@ -2,17 +2,15 @@
 // of the settings that the user listed (questions.ts), and a loss is a failure of replicas or data
 // centres. search.ts chooses the settings.
 //
-//  1. Each setting is measured with all nodes reachable, and without digests and read repair.
+//  1. Each setting is measured with all nodes reachable.
 //  2. If it does not guarantee fresh reads, and the run was too short for the distance between its
 //     replicas, it is measured again at a slower pace (pacing.ts).
 //  3. If it then appears to meet the staleness limit, it is measured once more under each loss that
 //     it must survive, because an isolated node or data centre serves stale reads.
 //  4. If it still meets all requirements, it is measured with the lost nodes killed (losses.ts).
-//  5. A setting that the answer may name (clients.ts) repeats these steps with a default client. If
-//     that misses a requirement, it repeats them without digests, and otherwise keeps the client of
-//     step 1. If it is too slow with both clients, it repeats them with fan-out `r`.
+//  5. A setting that could win but is too slow (clients.ts) repeats these steps without digests,
+//     and failing that with fan-out `r`.
 
-import { READ_MODE } from "../../../../cluster/client/options.ts";
 import type { ReadMode } from "../../../../cluster/wire/message.ts";
 import { getModelError } from "../../../../reports/analysis/metrics/model-error.ts";
 import { isOverloaded } from "../../../../reports/analysis/overload.ts";
@@ -21,19 +19,23 @@ import type { QuorumRow } from "../../../../reports/model/commands/quorum.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import { poolRows } from "../../../run/rounds/pool-rows.ts";
-import { getReadMode, type MeasuredCluster } from "../../../stores/cluster/measured-cluster.ts";
+import {
+  getReadMode,
+  listClientCentres,
+  type MeasuredCluster,
+} from "../../../stores/cluster/measured-cluster.ts";
 import { isDatabase, isSimulated } from "../../../targets.ts";
 import {
-  getP99LimitNs,
+  isUndecided,
   listMissed,
   listShortfalls,
   type QuorumRequirements,
   recommendQuorum,
   type Shortfall,
 } from "../advice.ts";
-import { explainUnknownError } from "../answer/answer.ts";
 import { listTradeoffs } from "../answer/tradeoffs.ts";
 import { FAN_OUT_R, type FanOutRuns } from "../fan-out.ts";
+import { getP99LimitNs } from "../latency-limits.ts";
 import type { Quorum } from "../pairs.ts";
 import { summarizeRun, summarizeSpeed } from "../summary.ts";
 import type { SweepOutcome } from "../sweep.ts";
@@ -61,9 +63,6 @@ interface MeasuredSetting {
   readonly atHigherRate?: QuorumRow["atHigherRate"];
   readonly client?: QuorumRow["client"];
 }
-
-const DEFAULT_CLIENT = { repair: READ_MODE.repair } as const;
-const WITHOUT_DIGESTS = { ...DEFAULT_CLIENT, digests: false } as const;
 
 interface CompletedRun extends MeasuredSetting {
   readonly row: Row;
@@ -110,7 +109,7 @@ export class QuorumSurvey {
     if (this.isPartial() || Object.keys(requirements).length === 0) return;
     const rows = this.summarize();
     const { best } = recommendQuorum(rows, requirements);
-    if (best?.costProfile === undefined || explainUnknownError(best) !== undefined) return;
+    if (best?.costProfile === undefined || best.unmodelledWork !== undefined) return;
     const index = rows.indexOf(best);
     const factor = 1 + getModelError(best.costProfile).throughput;
     const run = applyClient(this.#measured[index]!);
@@ -151,8 +150,7 @@ export class QuorumSurvey {
   /** Performs step 5, and compares the fan-outs of the answer's setting if `triesFanOut`. */
   async measureClients(triesFanOut: boolean): Promise<void> {
     const { requirements } = this.#options;
-    // A mode with read repair is the user's own choice.
-    if (Object.keys(requirements).length === 0 || this.getReadMode()?.repair !== "off") return;
+    if (Object.keys(requirements).length === 0 || this.getReadMode() === undefined) return;
     const findIndex = (find: typeof findAnswerSetting) => {
       if (this.isPartial()) return -1;
       const rows = this.summarize();
@@ -166,31 +164,26 @@ export class QuorumSurvey {
       const client = await this.#chooseClient(index);
       if (client === undefined) return;
       this.#measured[index] = { ...this.#measured[index]!, client };
-      if (triesFanOut && !this.#qualifies(client.row))
+      if (triesFanOut && this.#isTooSlow(client.row))
         fanOutsByIndex.set(index, await this.#measureFanOutR(index));
     }
     const index = findIndex(findAnswerSetting);
     if (index < 0 || !triesFanOut) return;
+    // Fan-out `r` saves CPU time, which the model cannot price for such work.
+    if (this.summarize()[index]!.unmodelledWork && !fanOutsByIndex.has(index)) return;
     this.fanOuts = fanOutsByIndex.get(index) ?? (await this.#measureFanOutR(index));
   }
 
-  /** Resolves to the first client that qualifies, or to the closest; undefined if cut short. */
+  /** Resolves to undefined if the survey is cut short. */
   async #chooseClient(index: number): Promise<QuorumRow["client"]> {
-    const { cluster } = this.#measured[index]!.run;
-    const surveyed = this.summarize()[index]!;
-    const byDefault = await this.#measureVariant(index, DEFAULT_CLIENT, "default client");
-    if (byDefault === undefined) return undefined;
-    const choose = (reads: Partial<MeasuredCluster>, row: QuorumRow) => {
-      const mode = getReadMode({ ...cluster!, ...reads });
-      return { mode, row, ...(row !== byDefault && { rejected: byDefault }) };
-    };
-    if (this.#qualifies(byDefault)) return choose(DEFAULT_CLIENT, byDefault);
-    const { nearest } = recommendQuorum([byDefault, surveyed], this.#options.requirements);
-    if (nearest !== undefined)
-      return choose(nearest.row === byDefault ? DEFAULT_CLIENT : {}, nearest.row);
-    const plain = await this.#measureVariant(index, WITHOUT_DIGESTS, "no digests");
+    const mode = this.getReadMode()!;
+    const row = this.summarize()[index]!;
+    // A read of one replica has no digests to compare.
+    if (!mode.digests || row.r === 1 || !this.#isTooSlow(row)) return { mode, row };
+    const plain = await this.#measureVariant(index, { digests: false }, "no digests");
     if (plain === undefined) return undefined;
-    return this.#qualifies(plain) ? choose(WITHOUT_DIGESTS, plain) : choose({}, surveyed);
+    if (!this.#qualifies(plain)) return { mode, row };
+    return { mode: { ...mode, digests: false }, row: plain, rejected: row };
   }
 
   /** Fan-out `r` becomes part of the setting's client if the setting qualifies only with it. */
@@ -198,18 +191,23 @@ export class QuorumSurvey {
     const client = this.#measured[index]!.client!;
     const { row: all, rejected = all } = client;
     if (all.r === all.n || all.readShare === 0) return undefined;
-    const isMet = this.#qualifies(all);
-    // Read repair is given up only where that was shown to be necessary.
-    const mode = { ...client.mode, ...FAN_OUT_R, ...(!isMet && DEFAULT_CLIENT) };
+    const mode = { ...client.mode, ...FAN_OUT_R };
     const r = await this.#measureVariant(index, toClusterReads(mode), "fan-out r");
     if (r === undefined) return undefined;
-    if (!isMet && this.#qualifies(r))
+    if (!this.#qualifies(all) && this.#qualifies(r))
       this.#measured[index] = { ...this.#measured[index]!, client: { mode, row: r, rejected } };
     return { all, r, mode };
   }
 
   #qualifies(row: QuorumRow): boolean {
     return recommendQuorum([row], this.#options.requirements).best !== undefined;
+  }
+
+  /** Another client cannot decide a limit that a run is too short or too inexact to decide. */
+  #isTooSlow(row: QuorumRow): boolean {
+    const { requirements } = this.#options;
+    const shortfalls = listShortfalls(row, requirements);
+    return !isUndecided({ row, shortfalls }, requirements);
   }
 
   /** Returns the mode of the reads in step 1. Cassandra and linearizable keyspaces have none. */
@@ -361,8 +359,8 @@ export class QuorumSurvey {
    * This is unnecessary if its quorums guarantee fresh reads (`promisesFresh`).
    */
   #needsPartitionRun(run: PlannedRun, row: Row): boolean {
-    const { staleness } = this.#options.requirements;
-    if (!isSimulated(run) || staleness === undefined) return false;
+    const { staleness = 1, isStalenessImplied } = this.#options.requirements;
+    if (!isSimulated(run) || staleness === 1 || isStalenessImplied) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh || staleReadFraction === null || staleReadFraction > staleness) return false;
     const decisive = ["survive", "surviveCentres", "overloaded"];
@@ -419,7 +417,10 @@ function mergePartitionRun(row: Row, loss: Row, { faults }: PlannedRun): Row {
 }
 
 function mergeKillRun(setting: CompletedRun, { run, row }: CompletedRun): CompletedRun {
-  const loss = { of: run.faults.flatMap((fault) => fault.of), ...summarizeSpeed(row) };
+  const of = run.faults.flatMap((fault) => fault.of);
+  const haveMoved = listClientCentres(setting.run.cluster!).every((dc) => of.includes(dc));
+  const standby = haveMoved && { standby: listClientCentres(run.cluster!)[0]! };
+  const loss = { of, ...standby, ...summarizeSpeed(row) };
   return { ...setting, duringLoss: [...(setting.duringLoss ?? []), loss] };
 }
 

@@ -52,7 +52,8 @@ async function parse(...argv: string[]) {
 const SET_FLAGS = [
   ...["--engines", "--benchmarks", "--metrics", "--need", "--profiles", "--db-bench-cache"],
   ...["--cluster", "--agents", "--hosts", "--maker-of", "--only-faults", "--only-operations"],
-  ...["quorum --dc", "cluster up --dc", "quorum --read-level", "quorum --write-level"],
+  ...["quorum --dc", "cluster up --dc", "quorum --client-dc"],
+  ...["quorum --read-level", "quorum --write-level"],
   ...["certs cluster --nodes", "certs cluster --clients", "--workload"],
   ...["quorum --nodes", "quorum --hedge", "quorum --level", "quorum --consistency"],
 ];

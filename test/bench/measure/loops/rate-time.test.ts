@@ -2,7 +2,10 @@ import { describe, expect, test } from "vitest";
 import { ClosedRateTime } from "../../../../bench/measure/loops/rate-time.ts";
 import { Recorder } from "../../../../bench/measure/record/recorder.ts";
 import { Outcome } from "../../../../bench/measure/target.ts";
-import { computeOperationRate } from "../../../../reports/analysis/metrics/latencies.ts";
+import {
+  computeOperationRate,
+  isRequestName,
+} from "../../../../reports/analysis/metrics/latencies.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { makeCostProfile } from "../../../support/cost-profile.ts";
@@ -29,7 +32,8 @@ describe("a closed loop", () => {
     const expected = computeCycleRate(row, load.offer?.thinkMs);
     expect(computeWallRate(row)).toBeLessThan(0.7 * expected);
     expect(row.opsPerSec / expected).toBeCloseTo(1, 1);
-    const rates = row.perOperation.map((each) => computeOperationRate(row, each) ?? 0);
+    const requests = row.perOperation.filter(({ operation }) => isRequestName(operation));
+    const rates = requests.map((each) => computeOperationRate(row, each) ?? 0);
     expect(rates.reduce((a, b) => a + b)).toBeCloseTo(row.opsPerSec);
   });
 

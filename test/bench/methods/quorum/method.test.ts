@@ -110,7 +110,7 @@ describe("an interrupted sweep", () => {
     const journal = path.join(out, "runs.jsonl");
     const text = fs.readFileSync(journal, "utf8");
     fs.writeFileSync(journal, text.replace('"engineVersion":"', "$&old-"));
-    await expect(runSweep(spec, out)).rejects.toThrow(/version old-.* of memory/);
+    await expect(runSweep(spec, out)).rejects.toThrow(/version old-.* of lsm/);
   });
 
   test("cannot be resumed after its latency file has changed", async () => {
@@ -134,8 +134,7 @@ describe("an interrupted sweep", () => {
     const levels = "--read-level ONE --write-level ONE --staleness 1 --survive dc=1";
     const { out } = await cli("quorum", ...`${args} ${levels} --dry-run --json`.split(" "));
     const firstRuns = complete.executed.filter(({ faults, offer, cluster }) => {
-      // Only the later comparison of fan-outs has read repair.
-      const isFirst = faults.length === 0 && cluster!.repair === "off";
+      const isFirst = faults.length === 0 && cluster!.fanOut === "all";
       return isFirst && offer.kind === "closed" && !offer.thinkMs;
     });
     expect(JSON.parse(out).runs).toEqual(firstRuns.map((run, index) => ({ ...run, index })));

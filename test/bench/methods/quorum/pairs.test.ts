@@ -8,7 +8,7 @@ import {
 import type { Level } from "../../../../cluster/replication/consistency.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
+const THREE_CENTRES = { replicas: { eu: 3, us: 3, ap: 3 } };
 const LEVEL_ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
 
 describe("the consistency levels to try", () => {
@@ -20,7 +20,7 @@ describe("the consistency levels to try", () => {
     expect(listSurvivingLevels(THREE_CENTRES, { surviveNodes: 2 })).toEqual([
       ...["LOCAL_ONE", "TWO", "THREE", "QUORUM"],
     ]);
-    expect(listSurvivingLevels({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
+    expect(listSurvivingLevels({ replicas: { a: 1, b: 1 } }, { surviveNodes: 1 })).toEqual(["ONE"]);
   });
 
   test("are sorted by the number of replicas they wait for", () => {
@@ -64,13 +64,18 @@ describe("the consistency levels to try", () => {
 
 test("the levels that preserve acknowledged writes are listed cheapest first", () => {
   expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(["QUORUM"]);
-  expect(listDurableLevels({ a: 1, b: 1, c: 1 }, { surviveCentres: 1 })).toEqual(["TWO"]);
-  expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "THREE"]);
+  expect(listDurableLevels({ replicas: { a: 1, b: 1, c: 1 } }, { surviveCentres: 1 })).toEqual([
+    "TWO",
+  ]);
+  expect(listDurableLevels({ replicas: { a: 5 } }, { surviveNodes: 1 })).toEqual(["TWO", "THREE"]);
   // If one of two data centres fails, no level both preserves earlier writes and accepts new ones.
-  expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
+  expect(listDurableLevels({ replicas: { a: 3, b: 3 } }, { surviveCentres: 1 })).toEqual([
+    "QUORUM",
+    "ALL",
+  ]);
   expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
 });
 
 test("with one data centre, the level that preserves writes is not a local one", () => {
-  expect(listDurableLevels({ dc1: 3 }, { surviveNodes: 1 })).toEqual(["TWO"]);
+  expect(listDurableLevels({ replicas: { dc1: 3 } }, { surviveNodes: 1 })).toEqual(["TWO"]);
 });

@@ -61,7 +61,7 @@ describe("the configuration of a benchmarked cluster", () => {
   });
 });
 
-const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
+const THREE_CENTRES = { replicas: { eu: 3, us: 3, ap: 3 } };
 
 test.each<[Level, number, number, number]>([
   ["ONE", 1, 8, 2],
@@ -81,11 +81,13 @@ test.each<[Level, number, number, number]>([
 
 test("uneven data centres give the worst case, and empty ones are not counted", () => {
   // Without eu, two of five replicas remain, which is not a majority.
-  expect(countTolerableLosses({ eu: 3, us: 1, ap: 1 }, { level: "QUORUM" })).toEqual({
+  expect(countTolerableLosses({ replicas: { eu: 3, us: 1, ap: 1 } }, { level: "QUORUM" })).toEqual({
     nodes: 2,
     centres: 0,
   });
-  expect(countTolerableLosses({ eu: 3, us: 1, ap: 0 }, { level: "LOCAL_QUORUM" })).toEqual({
+  expect(
+    countTolerableLosses({ replicas: { eu: 3, us: 1, ap: 0 } }, { level: "LOCAL_QUORUM" }),
+  ).toEqual({
     nodes: 0,
     centres: 1,
   });
@@ -136,7 +138,7 @@ describe("read and write quorums always overlap", () => {
             writeSets.every((set) => readSet & set),
           );
           const quorum = { read: { level: read }, write: { level: write } };
-          expect([replicas, read, write, quorumsAlwaysOverlap(replicas, quorum)]).toEqual([
+          expect([replicas, read, write, quorumsAlwaysOverlap({ replicas }, quorum)]).toEqual([
             ...[replicas, read, write, overlaps],
           ]);
         }
@@ -158,6 +160,6 @@ test.each<[Level, Record<string, number>, number, number]>([
 ])(
   "writes at %s to %j survive the loss of %i replicas or %i data centres",
   (level, replicas, nodes, centres) => {
-    expect(countDurableLosses(replicas, { level })).toEqual({ nodes, centres });
+    expect(countDurableLosses({ replicas }, { level })).toEqual({ nodes, centres });
   },
 );

@@ -1,8 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  computeReadShare,
-  computeRowLatencyNs,
-} from "../../../../reports/analysis/quorum/latency.ts";
+import { computeRowLatencyNs } from "../../../../reports/analysis/quorum/latency.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeQuorumRow } from "../../quorum-fixture.ts";
 
@@ -21,5 +18,5 @@ test("the medians of reads and writes are weighted by their numbers", () => {
 
 test("a read-modify-write counts as one read and one write", () => {
   const row = createRow(["READ", 150, 100], ["UPDATE", 50, 500], ["READ-MODIFY-WRITE", 50, 600]);
-  expect([computeReadShare(row), computeRowLatencyNs(row)]).toEqual([0.75, 200]);
+  expect(computeRowLatencyNs(row)).toBe(200);
 });

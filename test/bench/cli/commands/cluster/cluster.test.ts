@@ -29,7 +29,7 @@ describe("an in-process cluster", () => {
     expect(run).toMatchObject({ exit: 0 });
     const [row] = resultSchema.parse(JSON.parse(run.out)).rows;
     // The label gives the engine, the number of nodes (x3), and N, R and W.
-    expect(row).toMatchObject({ engine: "memory x3 n3 r1 w3", durability: "os", errors: 0 });
+    expect(row).toMatchObject({ engine: "memory x3 n3 r1 w3", durability: "group", errors: 0 });
     expect(row!.operations).toBe(200);
     expect(row!.notes[0]).toContain("N 3, R 1, W 3");
     const cluster = { nodes: 3, n: 3, r: 1, w: 3, conflicts: "dvv" };
@@ -105,7 +105,8 @@ describe("an in-process cluster", () => {
     const { rows, skipped, config } = resultSchema.parse(JSON.parse(out));
     const names = ["memory", "null", "memory x3 n3 r1 w1", "memory x3 n3 r2 w2"];
     expect(rows.map(({ engine }) => engine)).toEqual(names);
-    for (const row of rows) expect([row.durability, row.errors]).toEqual(["os", 0]);
+    expect(rows.map(({ durability }) => durability)).toEqual(["os", "os", "group", "group"]);
+    for (const row of rows) expect(row.errors).toBe(0);
     expect(config.engines).toEqual(["memory", "null"]);
     expect(Object.keys(config.cluster as object)).toEqual(names.slice(2));
     expect(rows.map(({ cluster }) => cluster?.r)).toEqual([undefined, undefined, 1, 2]);
@@ -133,7 +134,7 @@ describe("an in-process cluster", () => {
     ["--nodes 3 --conflicts newest", /"newest"; expected one of dvv, vector-clock, lww, linear/],
     ["--nodes 3 --conflicts linearizable --r 1 --w 1", /--r has no effect with/],
     [
-      "--nodes 3 --conflicts linearizable",
+      "--nodes 3 --conflicts linearizable --durability os",
       /requires durability group or sync, so that votes survive a power loss, got os/,
     ],
     ["--nodes 3 --level ONE,TWO", /only one consistency level/],

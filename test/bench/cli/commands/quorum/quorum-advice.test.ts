@@ -55,7 +55,7 @@ test("a limit that holds only while all nodes are up rejects the setting", async
 
 test("the clients of a lost data centre neither fail nor add a trip to the latency", async () => {
   const { exit, rows } = await runQuorum(
-    "--dc a:3,b:3 --wan 40ms --survive dc=1 --p99 40 --clients 8 " +
+    "--dc a:3,b:3 --wan 40ms --survive dc=1 --allow-lost-writes --p99 40 --clients 8 " +
       "--read-level LOCAL_QUORUM --write-level LOCAL_QUORUM",
   );
   expect(rows[0]!.duringLoss).toMatchObject([{ of: ["b"] }]);
@@ -68,6 +68,6 @@ test("if no setting can survive, all are measured and the closest is named", asy
 });
 
 test("the answer says so if the target cannot lose a node", async () => {
-  const { answer } = await runQuorum("--n 2 --survive nodes=1 --target process --clients 8");
+  const { answer } = await runQuorum("--survive nodes=1 --target process --clients 8");
   expect(answer!.about.join("\n")).toContain("The latency during the loss was not measured");
 });

@@ -52,7 +52,7 @@ test.each([
 ])("a failed check of %s rules out weaker settings too: %s", async (check, line, label) => {
   const dir = path.join(newDir(), "out");
   const { exit, out } = await runQuorum(`${line} --out ${dir}`, isStrongest, check);
-  const reason = `The engine memory failed a check at R=2 W=2: ${label}: 7 reads were stale.`;
+  const reason = `The engine lsm failed a check at R=2 W=2: ${label}: 7 reads were stale.`;
   expect([exit, out]).toEqual([1, expect.stringContaining(reason)]);
   expect(out).not.toMatch(/Recommended|if you accept|no update was lost/);
   const result = parseResult(fs.readFileSync(path.join(dir, "result.json"), "utf8"));

@@ -18,22 +18,21 @@ const FRESH: Row["staleness"] = {
   ...{ writesMissed: 0, lostUpdates: 0, ownWritesMissed: 0, readsGoneBack: 0 },
 };
 
-/** The latencies of the survey, of a default client, and of one that only lacks digests. */
-type Latencies = readonly [surveyMs: number, defaultMs: number, noDigestsMs: number];
+/** The latencies of a default client, and of one that only lacks digests. */
+type Latencies = readonly [defaultMs: number, noDigestsMs: number];
 
 /** Latencies by `READ/WRITE` levels, and with fan-out `r` by `READ/WRITE r`. */
 type LatenciesBySetting = Readonly<Record<string, Latencies>>;
 
 function createExecutor(planted: Latencies | LatenciesBySetting, lossMs = 0) {
   const getLatencyMs = ({ cluster, faults }: PlannedRun) => {
-    const { digests, repair, fanOut } = getReadMode(cluster!);
+    const { digests, fanOut } = getReadMode(cluster!);
     const name = `${cluster!.read.level}/${cluster!.write.level}`;
-    const [surveyMs, defaultMs, noDigestsMs] =
+    const [defaultMs, noDigestsMs] =
       "length" in planted
         ? (planted as Latencies)
         : (planted[`${name} ${fanOut}`] ?? planted[name]!);
-    if (digests) return defaultMs + (faults.length > 0 ? lossMs : 0);
-    return repair === "off" ? surveyMs : noDigestsMs;
+    return digests ? defaultMs + (faults.length > 0 ? lossMs : 0) : noDigestsMs;
   };
   return createFakeExecutor({
     latencyNs: (run) => 1e6 * getLatencyMs(run),
@@ -55,27 +54,15 @@ async function ask(flags: string, planted: Latencies | LatenciesBySetting, lossM
 test.each<[string, Latencies, { digests: boolean; repair: string }, RegExp]>([
   [
     "a default client if it meets the limits",
-    [10, 12, 11],
+    [12, 11],
     { digests: true, repair: "background" },
-    /^Recommended: QUORUM, at a p99 of 12\.0\sms .* those of a default client\./,
-  ],
-  [
-    "a default client if only that meets them",
-    [30, 12, 30],
-    { digests: true, repair: "background" },
-    /^Recommended: QUORUM, at a p99 of 12\.0\sms/,
+    /^Recommended: QUORUM, at a p99 of 12\.0\sms /,
   ],
   [
     "no digests if they break a limit",
-    [10, 40, 11],
+    [40, 11],
     { digests: false, repair: "background" },
     /^Recommended: QUORUM, without digests, at a p99 of 11\.0\sms .* is 40\.0\sms, above 20/,
-  ],
-  [
-    "no read repair if that breaks a limit too",
-    [10, 40, 30],
-    { digests: false, repair: "off" },
-    /without digests and read repair, at a p99 of 10\.0\sms .*{ digests: false, repair: "off" }/,
   ],
 ])("recommends %s", async (_, latencies, mode, text) => {
   const { exit, advice, readMode, answer, rows, page } = await ask(QUORUM, latencies);
@@ -89,33 +76,28 @@ test.each<[string, Latencies, { digests: boolean; repair: string }, RegExp]>([
   const [, ...marked] = page.split('<tr class="recommended">');
   expect(Number(/([\d.]+)\sms/.exec(marked[0]!)![1])).toBe(p99Ms);
   // The two tables of details show the survey's run.
-  expect(marked).toHaveLength(mode.repair === "off" ? 3 : 1);
+  expect(marked).toHaveLength(mode.digests ? 3 : 1);
 });
 
 test("the marked line of the table has the values of the recommendation", async () => {
   const args = `quorum --operations 2000 ${QUORUM}`.split(" ");
-  const { out } = await cliWith(createExecutor([30, 12, 30]), ...args);
+  const { out } = await cliWith(createExecutor([30, 12]), ...args);
   expect(out).toMatch(/^QUORUM +QUORUM \*.* 12\.0\sms/m);
-  expect(out).not.toMatch(/30\.0\sms/);
-  expect(out).toContain("The row of QUORUM is for a default client.");
+  expect(out).not.toMatch(/^QUORUM .*30\.0\sms/m);
+  expect(out).toContain("The row of QUORUM is for a client without digests.");
 });
 
 const TWO_WRITES = "--read-level QUORUM --write-level QUORUM,ALL --p99 20";
 
 test.each<[string, LatenciesBySetting, object]>([
   [
-    "a default client, although a larger one is closer without it",
-    { "QUORUM/QUORUM": [40, 12, 40], "QUORUM/ALL": [30, 30, 30] },
-    { digests: true, fanOut: "all" },
-  ],
-  [
-    "a default client, although a larger one qualifies without it",
-    { "QUORUM/QUORUM": [40, 12, 40], "QUORUM/ALL": [15, 15, 15] },
-    { digests: true, fanOut: "all" },
+    "a client without digests, although a larger one qualifies with them",
+    { "QUORUM/QUORUM": [40, 12], "QUORUM/ALL": [15, 15] },
+    { digests: false, fanOut: "all" },
   ],
   [
     "fan-out r, although a larger one qualifies without it",
-    { "QUORUM/QUORUM": [25, 24, 25], "QUORUM/QUORUM r": [12, 12, 12], "QUORUM/ALL": [15, 15, 15] },
+    { "QUORUM/QUORUM": [24, 25], "QUORUM/QUORUM r": [12, 12], "QUORUM/ALL": [15, 15] },
     { digests: true, fanOut: "r", hedge: true, repair: "background" },
   ],
 ])("recommends the smaller quorum with %s", async (_, planted, mode) => {
@@ -125,49 +107,50 @@ test.each<[string, LatenciesBySetting, object]>([
 });
 
 test("prefers a near tie that needs no change of the client", async () => {
-  const slow = [50, 50, 50] as const;
+  const slow = [50, 50] as const;
   const { advice, readMode } = await ask("--read-level ONE,QUORUM --write-level ONE,ALL --p99 20", {
-    "QUORUM/ONE": [10, 40, 10],
-    "ONE/ALL": [10.1, 10.1, 10.1],
+    "QUORUM/ONE": [40, 10],
+    "ONE/ALL": [10.1, 10.1],
     "ONE/ONE": slow,
     "QUORUM/ALL": slow,
   });
   expect([advice, readMode]).toMatchObject([{ r: 1, w: 3 }, { digests: true }]);
 });
 
-test("the durable alternative names its client, and has its values", async () => {
+test("the durable alternative has its values", async () => {
   const flags = "--read-level QUORUM --write-level ONE,QUORUM --p99 20 --survive nodes=1";
-  const { answer } = await ask(flags, { "QUORUM/ONE": [5, 5, 5], "QUORUM/QUORUM": [10, 40, 11] });
-  expect(answer!.about.at(-2)).toMatch(/is QUORUM, without digests: reads take 11\.0\sms/);
+  const risky = `${flags} --allow-lost-writes --staleness 100%`;
+  const { answer } = await ask(risky, { "QUORUM/ONE": [5, 5], "QUORUM/QUORUM": [11, 40] });
+  expect(answer!.about.join("\n")).toMatch(/is QUORUM: reads take 11\.0\sms/);
 });
 
 test("a failure gives the default client's value, and does not blame the fan-out", async () => {
-  const { exit, answer } = await ask(QUORUM, [30, 60, 30]);
+  const { exit, answer } = await ask(QUORUM, [60, 30]);
   expect(exit).toBe(1);
-  expect(answer!.text).toMatch(/is 30\.0\sms.* With a default client, p99 of reads is 60\.0\sms/);
-  expect(answer!.about.at(-1)).toMatch(/fan-out r misses a limit: p99 of reads is 30\.0\sms/);
+  expect(answer!.text).toMatch(/The closest is QUORUM, but p99 of reads is 60\.0\sms/);
+  expect(answer!.about.at(-1)).toMatch(/fan-out r misses a limit: p99 of reads is 60\.0\sms/);
 });
 
 test("a default client must meet the limits during the loss too", async () => {
-  const { readMode, answer } = await ask(`${QUORUM} --survive nodes=1`, [10, 12, 11], 30);
+  const { readMode, answer } = await ask(`${QUORUM} --survive nodes=1`, [12, 11], 30);
   expect(readMode!.digests).toBe(false);
-  expect(answer!.text).toMatch(/default client, p99 of reads is 42\.0\sms with n\d down/);
+  expect(answer!.text).toMatch(/With digests, p99 of reads is 42\.0\sms with n\d down/);
 });
 
 test("fan-out r is compared with the digests and the read repair of that client", async () => {
-  const { fanOut } = await ask(QUORUM, [10, 40, 11]);
+  const { fanOut } = await ask(QUORUM, [40, 11]);
   expect(fanOut!.text).toMatch(/fan-out r ties with all .*median 11\.0\sms against 11\.0\sms/);
 });
 
 test("a sizing names the client, and how to set it", async () => {
-  const { sizing } = await ask(`${QUORUM} --nodes 3`, [10, 40, 11]);
+  const { sizing } = await ask(`${QUORUM} --nodes 3`, [40, 11]);
   expect(sizing![0]!.engines[0]!.readMode).toMatchObject({ digests: false });
   expect(sizing![0]!.text).toMatch(/with QUORUM, without digests\. .*--digests off/);
 });
 
 test("the commands and experiments accept the client that the answer prints", async () => {
   const levels = "--read-level ALL --write-level ONE --p99 20";
-  const { readMode, answer } = await ask(levels, [10, 40, 11]);
+  const { readMode, answer } = await ask(levels, [40, 11]);
   const [, flags, fields] = /take `([^`]+)`.* takes `([^`]+)`/.exec(answer!.text)!;
   const file = path.join(newDir(), "reads.yaml");
   const workload = "workload: {name: workloadc, records: 10, operations: 10}";
@@ -192,7 +175,7 @@ test.each([
   ["--write-level ANY,ONE,ALL --staleness 0"],
   ["--write-level ONE,ALL --survive nodes=1"],
 ])("each level in `quorum %s` has a row", async (flags) => {
-  const { rows } = await ask(flags, [10, 10, 10]);
+  const { rows } = await ask(flags, [10, 10]);
   for (const [, side, names] of flags.matchAll(/--(read|write)-level (\S+)/g)) {
     const measured = rows.map((row) => (side === "read" ? row.readLevel : row.writeLevel));
     expect(new Set(measured)).toEqual(new Set(names!.split(",")));

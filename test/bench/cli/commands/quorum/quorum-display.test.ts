@@ -12,14 +12,13 @@ test("a fixed rate gets no bars, and the progress names a killed node", async ()
   fs.writeFileSync(profile, JSON.stringify(makeCostProfile()));
   const levels = "--read-level QUORUM --write-level QUORUM";
   const load = "--rate 500 --records 100 --operations 500";
-  const line = `quorum ${levels} ${load} --p99 500 --survive nodes=1 --costs`;
+  const line = `quorum ${levels} ${load} --p99 500 --survive nodes=1 --engine memory --costs`;
   const { out, err } = await cli(...line.split(" "), profile);
   expect(out).toContain("ops/s");
   expect(out).not.toContain("█");
-  // The loss is measured in the survey, with a default client, at a higher rate for the headroom,
-  // and with fan-out r.
+  // The loss is measured in the survey, at a higher rate for the headroom, and with fan-out r.
   expect(err.match(/^(?:\S+ )?memory \(3 nodes, QUORUM\) write-read, .*n3 down: /gm)).toHaveLength(
-    4,
+    3,
   );
 });
 

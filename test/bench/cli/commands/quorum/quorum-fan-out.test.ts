@@ -13,13 +13,10 @@ import { cliWith } from "../../run-cli.ts";
 const ONE = "--read-level ONE --write-level ONE";
 
 /** Operations take 10 ms with fan-out `all`. `amend` changes the rows with fan-out `r`. */
-async function ask(flags: string, latencyMs: number, amend = (row: Row) => row, rerunMs = 10) {
+async function ask(flags: string, latencyMs: number, amend = (row: Row) => row) {
   const isMinimal = ({ cluster }: PlannedRun) => cluster!.fanOut === "r";
   const fake = createFakeExecutor({
-    latencyNs: (run) => {
-      if (isMinimal(run)) return 1e6 * latencyMs;
-      return 1e6 * (run.cluster!.repair === "off" ? 10 : rerunMs);
-    },
+    latencyNs: (run) => 1e6 * (isMinimal(run) ? latencyMs : 10),
     amendRow: (row, run) => {
       const counted = withStaleReads(row, 0);
       return isMinimal(run) ? amend(counted) : counted;
@@ -50,7 +47,7 @@ function withStaleReads(row: Row, staleReads: number): Row {
 
 test("offers a faster fan-out r, with its measured effects and how to set it", async () => {
   const { reads, rows, answer } = await ask(`${ONE} --p99 20`, 6, (row) => withStaleReads(row, 20));
-  expect(reads).toEqual(["all off", "all background", "r background hedged"]);
+  expect(reads).toEqual(["all background", "r background hedged"]);
   expect(rows.map(({ fanout }) => fanout)).toEqual(["all"]);
   expect(answer!.text).toMatch(
     /would lower the median latency from 10\.0\sms to 6\.00\sms, at a p99 of 6/,
@@ -71,15 +68,10 @@ test.each([
   expect(answer!.text).not.toMatch(/In your client|fan-out r/);
 });
 
-test("labels both runs, and leaves out the effects that do not change", async () => {
+test("labels the further run, and leaves out the effects that do not change", async () => {
   const { err, answer } = await ask(`${ONE} --p99 20`, 6);
-  expect(err).toMatch(/write-read, default client: .*write-read, fan-out r: /s);
+  expect(err).toMatch(/write-read, fan-out r: /);
   expect(answer!.text).not.toContain("stale reads go from");
-});
-
-test("a tie stays one if only the further run with fan-out all misses a limit", async () => {
-  const { fanOut } = await ask(`${ONE} --p99 10.4`, 10.2, undefined, 10.5);
-  expect(fanOut).toMatchObject({ isRecommended: false, text: expect.stringContaining("ties") });
 });
 
 test("the commands and experiments accept what the recommendation prints", async () => {
@@ -122,10 +114,10 @@ test("recommends nothing if the run with fan-out r fails a check", async () => {
 });
 
 test.each([
-  [ONE, ["all off"]],
-  [`${ONE} --p99 20 --hedge off`, ["r off", "r background"]],
-  [`${ONE} --p99 20 --costs none`, ["all off", "all background"]],
-  ["--read-level ALL --write-level ONE --p99 20", ["all off", "all background"]],
+  [ONE, ["all background"]],
+  [`${ONE} --p99 20 --hedge off`, ["r background"]],
+  [`${ONE} --p99 20 --costs none`, ["all background"]],
+  ["--read-level ALL --write-level ONE --p99 20", ["all background"]],
 ])("adds no run with another fan-out to `quorum %s`", async (flags, reads) => {
   expect((await ask(flags, 6)).reads).toEqual(reads);
 });

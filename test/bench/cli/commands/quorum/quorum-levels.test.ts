@@ -96,22 +96,20 @@ test("--repeat counts fresh clusters, and --json keeps one row for each setting"
 
 test("the terminal and the report show the same values for a setting with a client", async () => {
   const out = path.join(dir, "client");
-  const opsPerSec = ({ cluster }: PlannedRun) => (cluster!.repair === "off" ? 4000 : 7770);
-  const line = `quorum ${REAL} --engine lsm,memory --level ONE,ALL --p99 50 --out ${out}`;
+  const opsPerSec = ({ cluster }: PlannedRun) => (cluster!.fanOut === "r" ? 7770 : 4000);
+  const limits = "--p99 0.8 --staleness 100%";
+  const line = `quorum ${REAL} --engine lsm,memory --level ONE,ALL ${limits} --out ${out}`;
   const staleness = { ...new AnomalyCounts(["dc"], 0).toStaleness(0), reads: 300 };
   const { text } = await run(line, { opsPerSec, amendRow: (row) => ({ ...row, staleness }) });
-  expect(text).toMatch(/lsm ONE 7\.77 k .* ALL 4\.00 k .*From a further run with a default client/);
+  expect(text).toMatch(
+    /lsm ONE 7\.77 k .* ALL 4\.00 k .*From a further run with a client using fan-out r/,
+  );
   const chart = reportCharts([readResult(out)]).find(({ id }) => id === "levels-1-throughput");
-  const bar = { label: "lsm ONE · with a default client", value: expect.closeTo(7770, 0) };
-  expect((chart as BarChart).bars[0]).toMatchObject(bar);
-});
-
-test("an engine that kept up in the grid does not lose by its client's run alone", async () => {
-  const opsPerSec = ({ engine, cluster }: PlannedRun) => {
-    return engine === "lsm" && cluster!.repair !== "off" ? 2000 : 4000;
+  const bar = {
+    label: "lsm ONE · with a client using fan-out r and hedging",
+    value: expect.closeTo(7770, 0),
   };
-  const line = `quorum ${REAL} --engine lsm,memory --level ONE --p99 50`;
-  expect((await run(line, { opsPerSec })).text).toMatch(/Recommended: lsm or memory/);
+  expect((chart as BarChart).bars[0]).toMatchObject(bar);
 });
 
 test("an interrupt keeps the repeats that were complete", async () => {

@@ -32,7 +32,6 @@ test.each([
   ["--workload workloade", "scans"],
   ["--value 5KiB", "values above 4 kB"],
   ["--engine lsm --workload workloadc --records 200k", "data beyond the cache"],
-  ["--engine lsm,sqlite --durability sync", "the syncs of an engine"],
 ])("%s gets no node count, and no error of the model", async (flags, work) => {
   const { exit, err, sizing } = await runQuorum(`${SIZED} ${flags}`);
   const reason = `because the model does not cover ${work}`;
@@ -46,8 +45,8 @@ test.each([
 test.each([
   "--value 4KiB",
   "--value 16",
-  "--workload workloadc --records 200k",
-  "--engine sqlite --durability memory",
+  "--engine memory --workload workloadc --records 200k",
+  "--engine sqlite",
 ])("%s gets a node count, with the error and its processor", async (flags) => {
   const { exit, err, sizing } = await runQuorum(`${SIZED} ${flags}`);
   expect([exit, sizing[0].nodes]).toEqual([0, 3]);
@@ -60,9 +59,9 @@ test("with scans, only what does not depend on speed is decided", async () => {
   const scans = "--workload workloade";
   expect((await runQuorum(`${SIZED} ${scans}`, plant(500))).exit).toBe(2);
   expect((await runQuorum(`${SIZED} ${scans} --survive nodes=2`)).exit).toBe(1);
-  const { sizing } = await runQuorum(`${SMALL} ${scans} --engine lsm,hashlog`);
-  expect(sizing[0].text).toMatch(/^Undecided: the engines cannot be compared/);
   // One operation in twenty is a write, and a limit on p99 needs a hundred.
+  const { sizing } = await runQuorum(`${SMALL} ${scans} --engine lsm,hashlog --operations 3000`);
+  expect(sizing[0].text).toMatch(/^Recommended: lsm or hashlog, .* cannot rank the engines/);
   const { answer } = await runQuorum(`${SMALL} ${scans} --operations 3000`);
   expect(answer.text).toMatch(/^Recommended: .* needs confirming .* does not cover scans/);
 });
@@ -85,18 +84,18 @@ test("the simulation finds the large values and the scans of a workload file", a
   ]);
 });
 
-test("with syncs, a node count names their duration instead of an error", async () => {
+test("a note names the duration of a simulated sync", async () => {
   const costProfile = { ...describeProfile("auto", loadCostProfile("auto", "lsm")!), syncUs: 500 };
   const amendRow = (row: Row) => ({ ...row, cluster: { ...row.cluster!, costProfile } });
   const fake = createFakeExecutor({ opsPerSec: () => 1e5, amendRow });
-  const { err, sizing, answers } = await runQuorum(`${SIZED} --engine lsm --durability sync`, fake);
-  expect(sizing).toMatchObject([{ nodes: 3, text: expect.stringMatching(/syncs of 500\sµs/) }]);
-  expect(answers[0].rows[0].atHigherRate).toBeUndefined();
-  expect(err).toContain("its error with syncs is unknown");
+  const { err, sizing } = await runQuorum(`${SIZED} --engine lsm --durability sync`, fake);
+  expect(sizing).toMatchObject([{ nodes: 3 }]);
+  expect(err).toMatch(/The model takes 500\sµs for a sync/);
 });
 
 test("the speed of this machine is named, and does not change the answer", async () => {
-  const line = `${SIZED} --costs ${writeCostProfile(newDir(), { probeUs: 100_000 })}`;
+  const costs = writeCostProfile(newDir(), { probeUs: 100_000 });
+  const line = `${SIZED} --engine memory --costs ${costs}`;
   const runOnMachine = (stepMs: number) => {
     let nowNs = 0;
     return runQuorum(line, { ...plant(), clock: { now: () => (nowNs += 1e6 * stepMs) } });

@@ -27,7 +27,8 @@ test("a sweep has a row for each R and W, and recommends the cheapest adequate o
   // writes.
   expect(document.advice).toEqual({ r: 2, w: 1 });
   const survey = { settings: 4, listRuns: () => [], summarize: () => [weakest] };
-  const partial = { question: { factors: {}, source: {} }, survey } as unknown as Findings;
+  const question = { factors: {}, source: {}, run: { workload: {} } };
+  const partial = { question, survey } as unknown as Findings;
   const layout = { width: 100, isVerbose: false };
   const interrupted = toPlainText(formatAnswers([partial], layout)).split("\n");
   expect(interrupted).toHaveLength(7);

@@ -15,6 +15,9 @@ const cli = createSharingCli();
 const SMALL = ["--operations", "300", "--records", "60", "--clients", "6"];
 const LEVEL_ONE = ["--read-level", "ONE", "--write-level", "ONE"];
 const THREE_CENTRES = ["--dc", "a:2,b:2,c:2"];
+/** The cluster that the prediction assumes. */
+const PREDICTED = "--engine memory --conflicts lww --durability os --repair off".split(" ");
+const ALLOW_RISKS = ["--allow-lost-writes", "--staleness", "100%"];
 const ZERO_DISTANCE = "The data centres are 0 ms apart";
 
 let dir = "";
@@ -51,7 +54,7 @@ describe("a short run with few clients", () => {
       const { exit, rows, warnings } = await runQuorum(
         ...LEVEL_ONE,
         ...sizes,
-        ...["--staleness", "0.01", "--costs", "none"],
+        ...["--staleness", "0.01", "--costs", "none", ...PREDICTED],
       );
       const [{ staleReadFraction, predictedStaleFraction }] = rows;
       expect(staleReadFraction).toBeGreaterThan(0.2);
@@ -121,20 +124,25 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
 
   test("can be lost, so the answer warns and names the cheapest safe setting", async () => {
     const { exit, advice, answer, durable, durableAdvice } = await runQuorum(
-      ...[...LOSS, "--read-p99", "20"],
+      ...[...LOSS, ...ALLOW_RISKS, "--read-p99", "20"],
     );
     expect({ exit, w: advice.w, durable }).toEqual({ exit: 0, w: 1, durable: false });
     expect(durableAdvice).toEqual(CHEAPEST);
     expect(answer.text).toContain("It can lose acknowledged writes.");
-    expect(answer.about.at(-2)).toMatch(
-      /^The cheapest setting that preserves them is LOCAL_ONE for reads and THREE for writes: /,
+    expect(answer.about.join("\n")).toMatch(
+      /^The cheapest setting that preserves them is LOCAL_ONE for reads and THREE for writes: /m,
     );
   });
 
-  test.each([[[]], [["--staleness", "1"]]])(
-    "--durable selects a setting that preserves acknowledged writes: %j",
+  test.each([[[]], [["--durable"]]])(
+    "--survive selects a setting that preserves acknowledged writes: %j",
     async (extraArgs) => {
-      const { advice, answer, durable } = await runQuorum(...LOSS, "--durable", ...extraArgs);
+      const { advice, answer, durable } = await runQuorum(
+        ...LOSS,
+        "--staleness",
+        "100%",
+        ...extraArgs,
+      );
       expect({ advice, durable }).toEqual({ advice: CHEAPEST, durable: true });
       expect(answer.about).toContain("Acknowledged writes survive the loss of any data centre.");
       expect(answer.others[0]).toMatch(/losing one data centre can lose acknowledged writes$/);
@@ -142,9 +150,20 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
   );
 
   test("preserving them requires W to exceed the number of lost nodes", async () => {
-    const { advice, durable, durableAdvice } = await runQuorum("--survive", "nodes=1", ...SMALL);
+    const { advice, durable, durableAdvice } = await runQuorum(
+      "--survive",
+      "nodes=1",
+      ...ALLOW_RISKS,
+      ...SMALL,
+    );
     expect({ advice, durable }).toEqual({ advice: { r: 1, w: 1 }, durable: false });
     expect(durableAdvice).toEqual({ r: 1, w: 2 });
+  });
+
+  test("by default, the recommendation keeps them, and has fresh reads", async () => {
+    const { advice, durable, answer } = await runQuorum("--survive", "nodes=1", ...SMALL);
+    expect({ advice, durable }).toEqual({ advice: { r: 2, w: 2 }, durable: true });
+    expect(answer.text).toMatch(/The fastest is R=1 W=2, .*stale \(--staleness allows that\)/);
   });
 
   test("a safe write level that the flags exclude is not measured", async () => {
@@ -165,7 +184,7 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
 });
 
 describe("a repeated --survive", () => {
-  const LOCAL = ["--read-level", "LOCAL_QUORUM", "--write-level", "LOCAL_QUORUM", ...SMALL];
+  const LOCAL = ["--wan", "0", "--level", "LOCAL_QUORUM", "--allow-lost-writes", ...SMALL];
 
   test.each([
     ["nodes=2", "dc=1", 1],
@@ -191,22 +210,16 @@ describe("a repeated --survive", () => {
 });
 
 describe("warnings about data centres", () => {
-  const NO_WAN_DELAY = ["--dc", "a:1,b:1", ...LEVEL_ONE, ...SMALL];
-
-  test("a distance of 0 ms is the first note, with or without requirements", async () => {
-    const out = path.join(dir, "near");
-    const table = await cli("quorum", ...NO_WAN_DELAY, "--out", out);
-    expect(/^! .*/m.exec(table.out)?.[0]).toContain(ZERO_DISTANCE);
-    expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain(ZERO_DISTANCE);
-    const { answer, warnings } = await runQuorum(...NO_WAN_DELAY, "--p99", "50");
-    expect(answer.about[0]).toContain(ZERO_DISTANCE);
-    expect(warnings).toEqual([answer.about[0]]);
+  test("an experiment without a distance says so", async () => {
+    const settings = { cluster: { nodes: { a: 1, b: 1 } }, consistency: "ONE" };
+    const { out, page } = await runExperiment("near", settings);
+    for (const text of [out, page]) expect(text).toContain(ZERO_DISTANCE);
   });
 
   test("a data centre without clients is reported", async () => {
     const sizes = ["--operations", "100", "--records", "10", "--clients", "1"];
-    const { warnings } = await runQuorum("--dc", "a:1,b:1", ...LEVEL_ONE, ...sizes);
-    expect(warnings?.[1]).toMatch(/^There are no clients in b, /);
+    const { warnings } = await runQuorum("--dc", "a:1,b:1", "--wan", "0", ...LEVEL_ONE, ...sizes);
+    expect(warnings?.[0]).toMatch(/^There are no clients in b, /);
   });
 });
 

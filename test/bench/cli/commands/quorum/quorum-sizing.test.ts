@@ -58,14 +58,14 @@ describe("the answer", () => {
   });
 
   test("compares the nodes of each data centre, at the given durability", async () => {
-    const line = "--engine lsm --dc eu,us,ap:3 --nodes 3,6,9 --durability group --rate 1k --p99 20";
+    const line = "--engine lsm --dc eu,us,ap:3 --wan 0 --nodes 3,6,9 --durability os --rate 1k";
     const levels = new Set<string>();
     const onRun = ({ durability }: PlannedRun) => void levels.add(durability);
-    const answer = await size(line, { "lsm 15": 5, "lsm 21": 5 }, { onRun });
+    const answer = await size(`${line} --p99 20`, { "lsm 15": 5, "lsm 21": 5 }, { onRun });
     expect(answer).toMatchObject({ exit: 0, nodes: 15, centres: { eu: 6, us: 6, ap: 3 } });
     expect(answer.text).toContain("lsm on 15 nodes (eu 6, us 6, ap 3),");
-    expect(answer.confirm!.join(" ")).toMatch(/--dc eu,us,ap:3 .*--durability group --nodes 6 /);
-    expect([...levels]).toEqual(["group"]);
+    expect(answer.confirm!.join(" ")).toMatch(/--dc eu,us,ap:3 .*--durability os --nodes 6 /);
+    expect([...levels]).toEqual(["os"]);
   });
 
   test("says if its reads may be stale", async () => {
@@ -96,21 +96,24 @@ describe("the answer", () => {
     const costs = path.join(newDir(), "costs.json");
     fs.writeFileSync(costs, JSON.stringify(makeCostProfile({ frameUs: 50, messageUs: 20 })));
     const args = `quorum ${SMALL} ${line} --workload workloadb --staleness 0 --costs ${costs}`;
-    const { exit, out } = await cli(...args.split(" "), "--out", newDir());
+    const { exit, out } = await cli(...args.split(" "), "--engine", "memory", "--out", newDir());
     const undecided = new RegExp(`^Undecided: .*increase ${flag} for`, "m");
     expect([exit, unwrap(out)]).toEqual([2, expect.stringMatching(undecided)]);
   });
 
-  test("warns of the narrow margin of a tied engine that does not lead", async () => {
+  test("leaves out a tied engine whose p99 is within the model's error of the limit", async () => {
     const { text } = await size(ASKED, { "lsm 3": 15, "hashlog 3": 17.5 });
-    expect(text).toMatch(/^Recommended: lsm or hashlog .*With hashlog: Its p99 /);
+    expect(text).toMatch(/^Recommended: lsm on 3 nodes/);
   });
 
-  test("suggests --durable, and shows the p99 during the loss", async () => {
+  test("says what --allow-lost-writes risks, and shows the p99 during the loss", async () => {
     const args = `quorum ${ASKED} --operations 2000 --survive nodes=1`.split(" ");
-    const { out } = await cliWith(plant({ "lsm 3": 5 }), ...args);
-    expect(unwrap(out)).toMatch(/^Recommended: (.+\n)+Add --durable to rule that out\./m);
-    expect(out).toMatch(/write p99 +p99 during the loss\n(.*\n)*lsm +3 .*( +5\.\d+ ms){3}\n/);
+    const risky = ["--allow-lost-writes", "--staleness", "100%"];
+    const { out } = await cliWith(plant({ "lsm 3": 5 }), ...args, ...risky);
+    expect(unwrap(out)).toMatch(
+      /^Recommended: (.+\n)+Remove --allow-lost-writes to rule that out\./m,
+    );
+    expect(out).toMatch(/p99 +an outage\n(.*\n)*lsm +3 .*( +5\.\d+ ms){3}\n/);
     const plan = await cli(...args, "--dry-run");
     expect(plan.out.match(/skipped: R=1 W=3/g)).toHaveLength(1);
   });

@@ -123,7 +123,7 @@ describe("a sweep over quorums", () => {
       /<tr class="recommended">\s*<th scope="row"><span class="subject">QUORUM</,
     );
     expect(page).toContain(
-      "Required: no stale reads; requests succeed after the loss of any data centre.",
+      "Required: no stale reads; requests succeed after the loss of any data centre; acknowledged",
     );
     expect(page).not.toContain("a single run does not show the run-to-run variation");
   });
@@ -164,12 +164,12 @@ describe("a sweep over quorums", () => {
     const run = await cli("quorum", ...topology, ...SMALL);
     expect(run.exit).toBe(1);
     expect(run.out.replace(/\n +/g, " ")).toContain(
-      "No level meets all requirements: no measured setting both has reads that are fresh enough " +
-        "and survives the loss.",
+      "No level meets all requirements: no measured setting both keeps all acknowledged writes " +
+        "and keeps serving during the loss.",
     );
-    expect(run.out).toMatch(/^ {2}stale reads, lost writes in an outage +LOCAL_QUORUM .*%$/m);
+    expect(run.out).toMatch(/^ {2}lost writes in an outage, stale reads +LOCAL_QUORUM .*%$/m);
     expect(run.out).toMatch(
-      /^ {2}failed reads in an outage +EACH_QUORUM \/ LOCAL_QUORUM .*never$/m,
+      /^ {2}failed writes in an outage +LOCAL_QUORUM \/ EACH_QUORUM .*never$/m,
     );
     const json = await cli("quorum", ...TWO_REPLICAS, "--write-p99", "0.001", "--json");
     expect(json.exit).toBe(1);
@@ -187,25 +187,28 @@ describe("a sweep over quorums", () => {
     expect(exit).toBe(1);
     const lines = out.trimEnd().split("\n");
     const answer = lines.findIndex((line) => line.startsWith("No level meets"));
-    expect(lines.slice(answer, answer + 5)).toEqual([
+    expect(lines.slice(answer, answer + 6)).toEqual([
       expect.stringMatching(/: fresh reads need a round trip between data centres \(80\sms\)\.$/),
+      "To allow lost writes, add --allow-lost-writes.",
       expect.stringMatching(/^ {2}if you accept +take /),
-      expect.stringMatching(/^ {2}stale reads, lost writes .* LOCAL_.* \d\.\d+\sms +[\d.]+\s%$/),
+      expect.stringMatching(/^ {2}lost writes .* stale reads .* LOCAL_.* \d\.\d+\sms +[\d.]+\s%$/),
       expect.stringMatching(/^ {2}slower \w+, failed \w+ in an outage .* 8\d\.\d\sms +never$/),
       expect.stringMatching(/^\S/),
     ]);
-    expect(lines.length, out).toBeLessThanOrEqual(25);
+    expect(lines.length, out).toBeLessThanOrEqual(27);
     expect(lines.filter((line) => line.length > 100)).toEqual([]);
     expect(out).not.toContain("Recommended");
   });
 
   test("reports the levels that are impossible, and why others do not qualify", async () => {
     const few = ["--operations", "200", "--records", "100", "--clients", "4"];
-    const topology = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
-    const args = ["quorum", ...topology, ...few, "--costs", "none"];
-    const { exit, out, err } = await cli(...args);
+    const survey = ["quorum", "--dc", "a:1,b:1", "--wan", "5ms", ...few, "--costs", "none"];
+    const plan = await cli(...survey, "--dry-run");
+    expect(plan.out).toContain("skipped: level THREE requires 3 replicas, but N is 2");
+    const risky = ["--survive", "dc=1", "--allow-lost-writes", "--staleness", "100%"];
+    const args = [...survey, "--level", "ONE,LOCAL_QUORUM,ALL", ...risky];
+    const { exit, out } = await cli(...args);
     expect(exit).toBe(0);
-    expect(err).toContain("skipped: level THREE requires 3 replicas, but N is 2");
     expect(out).toMatch(
       /^Recommended: ONE, .*\n.* it is the smallest quorum within 5 % of the lowest latency/m,
     );
@@ -215,8 +218,8 @@ describe("a sweep over quorums", () => {
     expect(verbose).toMatch(/run-to-run variation is unknown/);
     expect(verbose).toMatch(/^ +stale .*\nreads +writes +reads +in a +in b /m);
     expect(verbose).toMatch(/^ONE +ONE \* .*^Recommended: ONE, /ms);
-    expect(verbose).toContain("No operation failed and no update was lost.");
-    expect(err).toContain("skipped: ALL: requests can fail while a data centre is down");
+    expect(verbose).toContain("No operation failed and no write was lost.");
+    expect(verbose).toContain("ALL: requests can fail while a data centre is down");
   });
 
   test("answers once for each combination of the listed values", async () => {
@@ -273,9 +276,10 @@ describe("a sweep over quorums", () => {
       [["--write-level", "THREE"], "level THREE requires 3 replicas"],
       [["--dc", "a:3,a:3"], "a is listed twice"],
       [["--dc", "a:3,b:3", "--latency", "wan"], "cannot be combined with --dc; use --wan"],
-      [["--dc", "a:3,b"], "--dc b"],
+      [["--dc", "a=3,b=3"], "use the form eu:3"],
+      [["--dc", "a,b"], "such as --wan 40ms, or --wan 0"],
       [["--dc", "a:3,b:3", "--wan", "10"], "as 200ms"],
-      [["--dc", "a:3,b:3", "--survive", "dc=2"], "less than the number of data centres in --dc"],
+      [["--dc", "a,b", "--wan", "0", "--survive", "dc=2"], "less than the number of data cent"],
     ] as const) {
       const { exit, out, err } = await cli("quorum", ...TWO_REPLICAS, ...args);
       expect({ exit, out }).toEqual({ exit: 64, out: "" });

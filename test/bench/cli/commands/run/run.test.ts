@@ -202,10 +202,10 @@ test("a finished experiment is not rerun, and another one cannot use its folder"
   const result = resultSchema.parse(JSON.parse(first.out));
   expect(result).toMatchObject({ kind: "experiment", title: "small", partial: false });
   expect(result.rows.map(({ run, target, factors }) => [run, target, factors])).toEqual([
-    [1, "engine", { target: "engine" }],
-    [2, "engine", { target: "engine" }],
-    [1, "process", { target: "process" }],
-    [2, "process", { target: "process" }],
+    [1, "engine", { target: "engine", durability: "os" }],
+    [2, "engine", { target: "engine", durability: "os" }],
+    [1, "process", { target: "process", durability: "group" }],
+    [2, "process", { target: "process", durability: "group" }],
   ]);
   expect(new Set(result.rows.map(({ engine }) => engine))).toEqual(
     new Set(["memory memoryBytes=1048576", "memory x3 n3 QUORUM memoryBytes=1048576"]),
@@ -268,6 +268,7 @@ test("cluster results are printed with their stale reads and a recommendation", 
       target: "sim",
       engine: "memory",
       repeat: 2,
+      durability: "os",
       // With this seed, two repeats do not distinguish QUORUM from ALL.
       seed: 2,
       load: { clients: 8 },

@@ -7,10 +7,8 @@ import {
   recommendQuorum,
   type Shortfall,
 } from "../../../../../bench/methods/quorum/advice.ts";
-import {
-  composeAnswer,
-  describeShortfall,
-} from "../../../../../bench/methods/quorum/answer/answer.ts";
+import { composeAnswer } from "../../../../../bench/methods/quorum/answer/answer.ts";
+import { describeShortfall } from "../../../../../bench/methods/quorum/answer/shortfalls.ts";
 import { describeStartQuorums } from "../../../../../bench/methods/quorum/answer/start-advice.ts";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import type { QuorumRow } from "../../../../../reports/model/commands/quorum.ts";
@@ -80,7 +78,9 @@ test("the answer names a tie and a limit that lie within the error of the model"
       "smallest quorum within the model's error (±10 %) of the lowest latency. If one node is " +
       "lost, it still serves reads and writes. It can lose acknowledged writes.",
   );
-  expect(getText({ p99Ns: 23e6 })).toContain("model's error (20 %), so it needs confirming");
+  expect(getText({ p99Ns: 23e6 })).toMatch(
+    /^Undecided: .* within the model's error \(20 %\) of 23/,
+  );
 });
 
 test("`start` leads with the setting that survives a lost node, and then names the fastest", () => {

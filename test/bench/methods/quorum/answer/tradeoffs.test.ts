@@ -141,8 +141,8 @@ describe("the conflict", () => {
     ["meets the limit on p99", { readLatencyNs: toLatency(90) }],
     ["keeps up with the load", { overloaded: true }],
     ["has reads that are fresh enough", stale(0.1)],
-    ["survives the loss", FRAGILE],
-    ["keeps its writes in the loss", LOSSY],
+    ["keeps serving during the loss", FRAGILE],
+    ["keeps all acknowledged writes", LOSSY],
   ])("is one requirement if no setting %s", (goal, change) => {
     const rows = [createRow("a", 1, change), createRow("b", 2, change)];
     expect(explain(rows)).toBe(`no measured setting ${goal}`);
@@ -154,8 +154,8 @@ describe("the conflict", () => {
 
   test("is all requirements if each pair of them can be met", () => {
     expect(explain([FAR, LOCAL, createRow("fragile", 1, FRAGILE)])).toBe(
-      "no measured setting meets the limit on p99, has reads that are fresh enough and survives " +
-        "the loss",
+      "no measured setting meets the limit on p99, has reads that are fresh enough and keeps " +
+        "serving during the loss",
     );
   });
 

@@ -32,9 +32,10 @@ test("each failure to tolerate gets its own run, which partitions the nodes away
 
 test("a run with killed nodes keeps the load, which only the remaining data centres send", () => {
   const [centre, nodes] = planKillRuns(RUN, BOTH);
-  expect(centre).toMatchObject({ offer: RUN.offer, clients: 2000, clientCentres: ["eu", "us"] });
+  expect(centre).toMatchObject({ offer: RUN.offer, clients: 2000 });
+  expect(centre!.cluster!.clientCentres).toEqual(["eu", "us"]);
   expect(nodes!.faults).toEqual([{ kind: "kill", atMs: 0, of: ["n8", "n9"] }]);
-  expect(nodes!.clientCentres).toBeUndefined();
+  expect(nodes!.cluster!.clientCentres).toBeUndefined();
   expect(planKillRuns({ ...RUN, target: "remote" }, BOTH)).toEqual([]);
 });
 

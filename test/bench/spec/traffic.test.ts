@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { buildTraffic } from "../../../bench/plan/traffic.ts";
+import { buildTraffic } from "../../../bench/spec/traffic.ts";
 
 test("the remainder becomes updates if reads are given, and reads otherwise", () => {
   expect(buildTraffic({ percent: { reads: 80 } }).text).toBe("80 % reads, 20 % updates");
