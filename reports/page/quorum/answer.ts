@@ -231,7 +231,7 @@ function renderStaleness(stale: WorstStaleness | undefined): Markup | string {
   if (stale === undefined) return ABSENT;
   const { percent, source } = stale;
   if (source === "observed" && percent > 0) return `${formatDigits(percent)} %`;
+  if (source === "guaranteed") return html`never <small>quorums overlap</small>`;
   const note = source === "partition" ? "in a partition" : source;
-  const none = note === "guaranteed" ? "never" : "none";
-  return html`${percent === 0 ? none : `${formatDigits(percent)} %`} <small>${note}</small>`;
+  return html`${percent === 0 ? "none" : `${formatDigits(percent)} %`} <small>${note}</small>`;
 }

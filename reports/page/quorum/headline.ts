@@ -47,10 +47,11 @@ function listClientTiles(best: QuorumCandidate): Tile[] {
   const { percent, source } = best.stale;
   const isGuaranteed = source === "guaranteed";
   const none = isGuaranteed ? "Never" : "None observed";
+  const doubt = source === "partition" ? "in a partition" : "not guaranteed";
   return listTiles(best, describeClient(best), {
     label: STALENESS_LABEL,
     value: percent === 0 ? none : `${formatDigits(percent)} %`,
-    note: isGuaranteed ? source : source === "partition" ? "in a partition" : "not guaranteed",
+    note: isGuaranteed ? "the quorums overlap" : doubt,
   });
 }
 
@@ -135,7 +136,7 @@ function createStalenessTile({ line, stale }: QuorumCandidate): Tile {
   const percent = `${formatDigits(stale.percent)} %`;
   switch (stale.source) {
     case "guaranteed":
-      return { label, value: "Never", note: `guaranteed; observed ${counts}` };
+      return { label, value: "Never", note: `the quorums overlap; observed ${counts}` };
     case "partition":
       return { label, value: percent, note: `in a partition; otherwise ${counts}` };
     case "predicted":

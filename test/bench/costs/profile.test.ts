@@ -70,7 +70,7 @@ test("the digest in a row changes with the costs, but not with the probe", () =>
   expect(getDigest(16)).not.toBe(getDigest(15));
 });
 
-test("a profile of an earlier release pays a frame for each read, and keeps its error", () => {
+test("a profile of an earlier release pays a frame for each read, and keeps a higher error", () => {
   const former = {
     wakeUs: undefined,
     socketReadUs: undefined,
@@ -81,7 +81,7 @@ test("a profile of an earlier release pays a frame for each read, and keeps its 
   const profile = loadCostProfile(file, "memory")!;
   expect(profile).toMatchObject({ frameUs: 31, socketReadUs: 31, requestUs: 0, commitUs: 0 });
   const { independentError } = describeProfile(file, profile);
-  expect(independentError).toEqual({ throughput: 0.25, p50: 0.38, p99: 0.26 });
+  expect(independentError).toEqual({ throughput: 0.25, p50: 0.38, p99: 0.37 });
 });
 
 test("a row has the error of independent cases, unless its own calibration was worse", () => {

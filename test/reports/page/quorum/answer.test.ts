@@ -73,7 +73,7 @@ describe("with requirements", () => {
     expect(tiles).toEqual([
       expect.stringMatching(/^Throughput 1\d\.\d k ops\/s runner-up R=2 W=2: 1\d\.\d k ops\/s$/),
       "p99 of reads 30.0 ms writes: 20.0 ms",
-      "Stale reads Never guaranteed; observed 0 of 100,000 reads",
+      "Stale reads Never the quorums overlap; observed 0 of 100,000 reads",
       "How sure Simulated 1 run in virtual time; variation unknown",
     ]);
     expect(marked, "in all three tables").toEqual(Array(3).fill("R=3 W=1 recommended"));
