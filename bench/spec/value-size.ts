@@ -6,7 +6,7 @@ import { UsageError } from "../system/usage.ts";
 import { type Range, readQuantity, SIZE } from "./numbers.ts";
 
 /** Both ends are in bytes, and inclusive. */
-interface SizeRange {
+export interface SizeRange {
   readonly min: number;
   readonly max: number;
 }
