@@ -14,6 +14,7 @@
 
 import { LEVELS, type Level } from "../../../../cluster/replication/consistency.ts";
 import {
+  countTolerableLosses,
   type Placement,
   quorumsAlwaysOverlap,
   sumCentreCounts,
@@ -24,6 +25,7 @@ import {
   type QuorumRequirements,
   recommendQuorum,
   requiresLossTolerance,
+  toleratesLosses,
 } from "../advice.ts";
 import { formatQuorumName } from "../answer/answer.ts";
 import { describeShortfalls } from "../answer/shortfalls.ts";
@@ -198,8 +200,9 @@ async function surveyLevels(
   given: GivenLevels,
 ): Promise<void> {
   const surviving = listSurvivingLevels(placement, requirements);
+  const showsStale = showsStalePairs(requirements, given);
   for (const { reads = surviving, writes = surviving } of splitNamedLevels(given))
-    await surveyBoundary(survey, placement, requirements, { reads, writes, given });
+    await surveyBoundary(survey, placement, requirements, { reads, writes, showsStale });
   if (recommendQuorum(survey.summarize(), { ...requirements, durable: false }).best !== undefined)
     return;
   // A pair that guarantees fresh reads may violate fewer requirements, even though its requests
@@ -228,7 +231,12 @@ async function surveyDurableLevels(
     return survey.measureNew(listFastestPair(placement, { ...required, durable: true }, given));
   const reads = given.reads ?? listSurvivingLevels(placement, required);
   const writes = listDurableLevels(placement, required, given.writes);
-  return surveyBoundary(survey, placement, required, { reads, writes, given });
+  // If these writes fail during the loss anyway, stale reads would only be a further concession.
+  const canServe = writes.some((level) => {
+    return toleratesLosses(countTolerableLosses(placement, { level }, "write"), required);
+  });
+  const showsStale = canServe && showsStalePairs(required, given);
+  return surveyBoundary(survey, placement, required, { reads, writes, showsStale });
 }
 
 /** Returns the weakest pair that survives the losses as required, if there is one. */
@@ -245,17 +253,24 @@ function listFastestPair(
   return read && write ? [{ read: { level: read }, write: { level: write } }] : [];
 }
 
+interface Boundary {
+  readonly reads: readonly Level[];
+  readonly writes: readonly Level[];
+  /** Whether to measure the pairs whose stale reads already rule them out. */
+  readonly showsStale: boolean;
+}
+
 /** Measures the pairs along the boundary of the staleness limit (see pairs.ts). */
 async function surveyBoundary(
   survey: QuorumSurvey,
   placement: Placement,
   required: QuorumRequirements,
-  { reads, writes, given }: Record<"reads" | "writes", readonly Level[]> & { given: GivenLevels },
+  { reads, writes, showsStale }: Boundary,
 ): Promise<void> {
   let next: Quorum[] = [];
   await walkStalenessBoundary(reads, writes, async (quorum) => {
     const overlaps = quorumsAlwaysOverlap(placement, quorum);
-    if (overlaps || showsStalePairs(required, given)) next.push(quorum);
+    if (overlaps || showsStale || required.staleness !== 0) next.push(quorum);
     if (overlaps) return true;
     // No finite number of reads can prove that reads are never stale.
     if (required.staleness === 0) return false;

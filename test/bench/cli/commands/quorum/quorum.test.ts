@@ -195,7 +195,7 @@ describe("a sweep over quorums", () => {
       expect.stringMatching(/^ {2}slower \w+, failed \w+ in an outage .* 8\d\.\d\sms +never$/),
       expect.stringMatching(/^\S/),
     ]);
-    expect(lines.length, out).toBeLessThanOrEqual(27);
+    expect(lines.length, out).toBeLessThanOrEqual(25);
     expect(lines.filter((line) => line.length > 100)).toEqual([]);
     expect(out).not.toContain("Recommended");
   });
