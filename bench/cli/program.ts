@@ -1,21 +1,15 @@
 // The CLI driver: runs the selected command, and converts its outcome to an exit code.
+// What `--help` and `--version` do not need is imported when it is used, so that they start quickly.
 
 import { Command, CommanderError } from "commander";
 import type { Result } from "../../reports/model/result.ts";
-import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
-import { toFailure } from "../run/failure.ts";
 import { GateLink } from "../system/gate-link.ts";
 import { registerOwnImports } from "../system/own-imports.ts";
 import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
-import { getFullCommandName } from "./command-name.ts";
-import { guardCommandOutputs } from "./command-outputs.ts";
+import { findSelectedCommand, getFullCommandName } from "./command-name.ts";
 import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
-import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
-import { explainFlagOfOtherCommand } from "./flags/other-commands.ts";
-import { findCurrentFlag } from "./flags/renamed-flags.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
-import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
 import { addSchemaFlag, printSchema, SchemaRequest } from "./schema-flag.ts";
 import { readHelpRequest, shortenHelp } from "./short-help.ts";
 
@@ -111,7 +105,10 @@ export async function main(
     program.addCommand(isFullHelp ? child.helpGroup(`${group}:`) : child);
   }
   prepareCommands(program, context, isFullHelp);
-  program.hook("preAction", (_, command) => guardCommandOutputs(command));
+  program.hook("preAction", async (_, command) => {
+    const { guardCommandOutputs } = await import("./command-outputs.ts");
+    await guardCommandOutputs(command);
+  });
   program.hook("preAction", () => GateLink.connect()?.waitForStart());
   const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
@@ -129,7 +126,7 @@ export async function main(
   try {
     if (argv.length === 0)
       throw new UsageError("no command given; run `ringbench --help` to list the commands");
-    const args = argv[0] === "ycsb" ? normalizeYcsbArgs(userArgs) : userArgs;
+    const args = await normalizeArgs(userArgs);
     const savedArgs = from?.toArgs(findSelectedCommand(program, argv)) ?? [];
     await program.parseAsync([...args, ...savedArgs], { from: "user" });
     if (typeof next === "number") return next;
@@ -150,12 +147,24 @@ export async function main(
       await printSchema(context, error.document);
       return Exit.ok;
     }
-    const usage = error instanceof CommanderError && describeParseError(error, program, argv);
-    const failure = toFailure(usage ? new UsageError(usage) : error);
+    const failure = await explainFailure(error, program, argv);
     context.warn(from?.locate(failure.line) ?? failure.line);
     // `git bisect run` would take any of the usual exit codes for a bad commit.
     return argv[0] === "gate" && argv.includes("--bisect") ? Exit.abortBisect : failure.exit;
   }
+}
+
+async function normalizeArgs(args: readonly string[]): Promise<readonly string[]> {
+  if (args[0] !== "ycsb") return args;
+  const { normalizeYcsbArgs } = await import("./flags/ycsb-args.ts");
+  return normalizeYcsbArgs(args);
+}
+
+async function explainFailure(error: unknown, program: Command, argv: readonly string[]) {
+  const { toFailure } = await import("../run/failure.ts");
+  if (!(error instanceof CommanderError)) return toFailure(error);
+  const { describeParseError } = await import("./parse-errors.ts");
+  return toFailure(new UsageError(describeParseError(error, program, argv)));
 }
 
 /** Gives every command its flag `--schema`, its help and its handling of errors. */
@@ -216,130 +225,4 @@ function redirectParserOutput(
 /** Makes the pages and the commands that help names work from the user's shell. */
 function adaptHelp(text: string, { program }: CliContext): string {
   return resolveDocPaths(text).replaceAll(/(?<=\$ |`|All flags: )ringbench(?= )/g, () => program);
-}
-
-/**
- * Words an error of the parser as ringbench does, suggesting the closest valid name. Also explains
- * the flags of YCSB and db_bench, which the parser rejects.
- */
-function describeParseError(error: CommanderError, program: Command, argv: readonly string[]) {
-  const command = findSelectedCommand(program, argv);
-  const given = /'([^']*)'/.exec(error.message)?.[1] ?? "";
-  const name = command.name();
-  switch (error.code) {
-    case "commander.unknownCommand":
-      return explainUnknownCommand(command, given);
-    case "commander.unknownOption":
-      return explainUnknownFlag(command, given.split("=")[0]!, argv);
-    case "commander.optionMissingArgument":
-      return `${given} requires a value`;
-    case "commander.missingMandatoryOptionValue": {
-      const option = command.options.find(({ flags }) => flags === given);
-      return `${given} is required: ${option?.description ?? ""}`;
-    }
-    case "commander.missingArgument": {
-      const argument = command.registeredArguments.find((each) => each.name() === given);
-      return `${name} requires <${given}>: ${argument?.description ?? ""}`;
-    }
-    case "commander.excessArguments": {
-      const extra = command.args[command.registeredArguments.length] ?? "";
-      const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
-      const hint = command.options.some(({ long }) => long === "--workload")
-        ? "if it is a workload, put --workload before it, or "
-        : "";
-      const advice = isBinding
-        ? explainBinding(extra)
-        : `${hint}see \`${formatHelpCommand(command)}\` for usage`;
-      return `unexpected ${quoteInput(extra)} after ${name}; ${advice}`;
-    }
-    case "commander.help":
-      return `${name} requires a subcommand: ${listSubcommands(command).join(", ")}`;
-    default:
-      return error.message
-        .replace(/^error: /, "")
-        .trim()
-        .replace(/\s*[\r\n]+\s*/g, "; ");
-  }
-}
-
-const DB_BENCH_ADVICE = "to run db_bench's benchmarks, use `ringbench engines --benchmarks ...`";
-
-function explainUnknownCommand(command: Command, given: string): string {
-  const isDbBench = command.parent === null && /db[-_]bench$/.test(given);
-  const advice = isDbBench
-    ? DB_BENCH_ADVICE
-    : explainYcsbCommand(getFullCommandName(command), given);
-  if (advice !== undefined) return `unknown command ${quoteInput(given)}; ${advice}`;
-  return describeUnknownName(
-    "command",
-    given,
-    [...listSubcommands(command), "--help"],
-    formatHelpCommand(command),
-  );
-}
-
-/**
- * A flag from another tool is translated, since the most similar ringbench flag may mean something
- * else.
- */
-function explainUnknownFlag(command: Command, flag: string, argv: readonly string[]): string {
-  const known = listVisibleFlags(command);
-  const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
-  if (flag === "--writes" && known.includes("--updates") && argv.some((arg) => arg.endsWith("%")))
-    return 'unknown flag "--writes"; give their share with --updates, --rewrites or --inserts';
-  const advice = isDbBench
-    ? DB_BENCH_ADVICE
-    : (explainFlagOfOtherCommand(getFullCommandName(command), flag) ??
-      explainYcsbFlag(getFullCommandName(command), flag, known) ??
-      explainDbBenchFlags(command, flag, argv));
-  if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
-  const current = findCurrentFlag(command, flag);
-  if (current !== undefined) return `unknown flag ${quoteInput(flag)}; it is now called ${current}`;
-  return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);
-}
-
-function listSubcommands(command: Command): string[] {
-  return command.commands.map((candidate) => candidate.name());
-}
-
-/** Flags as users type them, in the long form if there is one. */
-function listVisibleFlags(command: Command): string[] {
-  const shown = command.options.filter(({ hidden }) => !hidden);
-  return [...shown.map((option) => option.long ?? option.short!), "--help"];
-}
-
-/** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */
-function formatHelpCommand(command: Command): string {
-  return command.parent ? `ringbench ${getFullCommandName(command)} --help` : "ringbench --help";
-}
-
-/** Finds the command that the arguments select. */
-function findSelectedCommand(program: Command, argv: readonly string[]): Command {
-  let command = program;
-  for (const arg of argv) {
-    const child = command.commands.find((candidate) => candidate.name() === arg);
-    if (child === undefined) break;
-    command = child;
-  }
-  return command;
-}
-
-/** YCSB's flags with several letters have one dash, but the parser expects two. */
-const LONG_FLAGS: readonly string[] = ["-threads", "-target", "-db", "-load"];
-const SHORT_FLAGS: readonly string[] = ["-P", "-p", "-s", "-l", "-t"];
-
-/**
- * Converts YCSB's single-dash long flags. Throws UsageError for an argument with one dash and
- * several letters that is not a YCSB flag.
- */
-function normalizeYcsbArgs(argv: readonly string[]): string[] {
-  return argv.map((arg) => {
-    if (LONG_FLAGS.includes(arg)) return `-${arg}`;
-    // Some users write "-pname=value" for "-p name=value".
-    if (!/^-[A-Za-z]{2,}/.test(arg) || /^-[Pp]/.test(arg)) return arg;
-    const known = [...LONG_FLAGS, ...SHORT_FLAGS];
-    const advice = explainYcsbFlag("ycsb", arg.split("=")[0]!, known);
-    if (advice !== undefined) throw new UsageError(`unknown flag ${quoteInput(arg)}; ${advice}`);
-    throw new UsageError(describeUnknownName("flag", arg, known));
-  });
 }

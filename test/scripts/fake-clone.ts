@@ -38,7 +38,7 @@ export function createFakeClone() {
     const text = typeof content === "string" ? content : JSON.stringify(content);
     fs.writeFileSync(path.join(root, file), text);
   };
-  for (const file of ["bin/ringbench", "scripts/install-packages.js"]) {
+  for (const file of ["bin/ringbench", "scripts/launch.js", "scripts/install-packages.js"]) {
     fs.cpSync(file, path.join(root, file));
   }
   write("package.json", { type: "module" });

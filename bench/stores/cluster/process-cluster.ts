@@ -21,6 +21,7 @@ import type { EngineOptions } from "../../../engines/engine.ts";
 import { toAbsoluteEngine } from "../../../engines/registry.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
+import { getWorkerEnvironment } from "../../../engines/threads/worker-entry.ts";
 import { toAbsoluteSpecifier } from "../../../engines/user-module.ts";
 import type { StartedNode } from "../../../reports/model/commands/cluster.ts";
 import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../../faults/free-ports.ts";
@@ -314,7 +315,10 @@ export async function startNodeProcess(
   const ipc = onChild === undefined ? [] : ["ipc"];
   const stdio = [exitsWithParent ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
   // One folder in the environment cannot be meant for all nodes.
-  const { RINGBENCH_NODE_DIR: _, ...env } = { ...createChildEnvironment(), ...extraEnv };
+  const { RINGBENCH_NODE_DIR: _, ...env } = {
+    ...createChildEnvironment(getWorkerEnvironment()),
+    ...extraEnv,
+  };
   const [program, ...rest] = groups?.getOrCreate(id)?.wrapCommand(args) ?? args;
   const child = spawn(program!, rest, { stdio, detached: true, env });
   if (exitsWithParent) killOnExit(child, "group");

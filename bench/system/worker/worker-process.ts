@@ -10,6 +10,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { ClusterError, type ClusterErrorCode } from "../../../cluster/errors.ts";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
+import { getWorkerEnvironment } from "../../../engines/threads/worker-entry.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
 import { createChildEnvironment } from "../process/child-environment.ts";
 import type { MemoryGroup } from "../process/memory-group.ts";
@@ -58,7 +59,10 @@ export class WorkerProcess<Requests extends RequestMap<Requests>> {
       detached: true,
       serialization: "advanced",
       // Other users can read the arguments of a process, and a task may contain a store's password.
-      env: { ...createChildEnvironment(), [TASK_VARIABLE]: JSON.stringify(task) },
+      env: {
+        ...createChildEnvironment(getWorkerEnvironment()),
+        [TASK_VARIABLE]: JSON.stringify(task),
+      },
     });
     this.#child = child;
     killOnExit(child, "group");
