@@ -259,6 +259,7 @@ export interface Batch {
 export const STATS_COUNTERS = [
   "userBytesWritten",
   "userBytesRead",
+  "fileReads",
   "cacheHits",
   "cacheMisses",
   "filterChecks",
@@ -283,6 +284,8 @@ export interface EngineStats {
   readonly bytesWritten?: Readonly<Record<string, number>>;
   /** Bytes read from files since open, by purpose: get, scan, merge, recovery, verify. */
   readonly bytesRead?: Readonly<Record<string, number>>;
+  /** The number of reads from files for gets and scans since open, such as calls of pread(2). */
+  readonly fileReads?: number;
   /** Bytes written to files over bytes written by users, since open. */
   readonly writeAmplification?: number;
   /** Bytes read from files over bytes read by users, since open. */

@@ -336,6 +336,7 @@ class HashLog extends LoggedEngine {
           scan: this.batchReader.bytesRead,
           merge: merged.bytesRead,
         },
+        fileReads: reader.fileReads + this.batchReader.fileReads,
       }),
       ...(liveBytes > 0 ? { spaceAmplification: diskBytes / liveBytes } : {}),
       cacheHits: reader.cachedReads,

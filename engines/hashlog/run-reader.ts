@@ -36,6 +36,7 @@ export class RunReader implements BatchReader {
   #end = 0;
   /** The number of bytes read from files. */
   bytesRead = 0;
+  fileReads = 0;
 
   constructor(
     table: SegmentTable,
@@ -187,6 +188,7 @@ export class RunReader implements BatchReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += count;
+    this.fileReads++;
     if (count < end - start) throw corruption(file.path, start + count, "the file is truncated");
   }
 }

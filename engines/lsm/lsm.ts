@@ -123,7 +123,12 @@ class Lsm implements Engine {
   readonly #syncAhead: SyncAhead;
   readonly #compactor: Compactor;
   readonly #pressure: BackPressure;
-  readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
+  readonly #counters: LsmCounters = {
+    userBytesWritten: 0,
+    userBytesRead: 0,
+    scanBytesRead: 0,
+    scanFileReads: 0,
+  };
   readonly #firstRecordFinder: FirstRecordFinder;
   readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
   /** Serves the other threads that use this engine; created by the first `share`. */

@@ -32,6 +32,7 @@ export function collectLsmStats(
       userBytesRead,
       bytesWritten: compactor.bytesWritten,
       bytesRead: { get, scan: scanBytesRead, compaction: compactor.bytesRead },
+      fileReads: tree.counters.getFileReads + counters.scanFileReads,
     }),
     cacheHits: cache.hits,
     cacheMisses: cache.misses,

@@ -69,6 +69,7 @@ export class TreeFiles {
     const open = (id: number): File => openCached(fileSystem, getValueFilePath(dir, id), "read");
     this.values = new ValueFiles(open, (bytes) => {
       counters.getBytesRead += bytes;
+      counters.getFileReads++;
     });
   }
 

@@ -269,6 +269,7 @@ class MemoryEngine extends LoggedEngine {
         userBytesRead,
         bytesWritten: { snapshot: this.#snapshotBytesWritten },
         bytesRead: { ...values.bytesRead },
+        fileReads: values.fileReads,
       }),
       ...(this.#liveBytes > 0 ? { spaceAmplification: diskBytes / this.#liveBytes } : {}),
       ...values.stats(),

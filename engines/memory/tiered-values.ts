@@ -34,6 +34,8 @@ export class TieredValues {
   /** Releases the write lock that hides the superseded value from other threads. */
   #release: (() => void) | undefined;
   readonly bytesRead = { get: 0, scan: 0, snapshot: 0 };
+  /** The reads from files for gets and scans. */
+  fileReads = 0;
   #gets = 0;
   #hits = 0;
   #misses = 0;
@@ -182,7 +184,9 @@ export class TieredValues {
   ): Uint8Array {
     const before = this.#cold.bytesRead;
     const value = this.#cold.read(this.#versions.index.entries, id, a, b, c);
-    this.bytesRead[purpose] += this.#cold.bytesRead - before;
+    const bytes = this.#cold.bytesRead - before;
+    this.bytesRead[purpose] += bytes;
+    if (bytes > 0 && purpose !== "snapshot") this.fileReads++;
     return value;
   }
 }

@@ -11,6 +11,7 @@ interface Traffic {
   readonly bytesWritten: Readonly<Record<string, number>>;
   /** The keys are the purposes of the reads. Only gets and scans count for the amplification. */
   readonly bytesRead: Readonly<Record<string, number> & { get: number; scan: number }>;
+  readonly fileReads: number;
 }
 
 export function collectTrafficStats(log: LogWriter, traffic: Traffic): EngineStats {

@@ -26,6 +26,7 @@ const FIELD_TYPES: Readonly<
   userBytesRead: "number",
   bytesWritten: "breakdown",
   bytesRead: "breakdown",
+  fileReads: "number",
   writeAmplification: "number",
   readAmplification: "number",
   spaceAmplification: "number",

@@ -145,6 +145,7 @@ export class FirstRecordFinder {
 
   readonly #onRead = (bytes: number): void => {
     this.#counters.scanBytesRead += bytes;
+    this.#counters.scanFileReads++;
   };
 
   #searchBlock(bytes: Uint8Array): boolean {

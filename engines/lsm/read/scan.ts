@@ -38,10 +38,11 @@ import type { EmptyRanges } from "./empty-ranges.ts";
 import { ScanRecords } from "./scan-records.ts";
 import { SingleVersionMerger } from "./single-sources.ts";
 
-/** Counts the key and value bytes that scans return, and the bytes they read from tables. */
+/** Counts the key and value bytes that scans return, and their reads from files. */
 export interface ScanCounters {
   userBytesRead: number;
   scanBytesRead: number;
+  scanFileReads: number;
 }
 
 interface ScanDeps {
@@ -62,6 +63,7 @@ export function scanTree(tree: Tree, options: ScanOptions, deps: ScanDeps): Curs
   const memtables = [tree.active, ...tree.sealed.toReversed()];
   const onRead = (bytes: number): void => {
     counters.scanBytesRead += bytes;
+    counters.scanFileReads++;
   };
   return new LsmCursor(
     {

@@ -50,10 +50,17 @@ export interface TableCounters {
   filterNegatives: number;
   filterFalsePositives: number;
   getBytesRead: number;
+  getFileReads: number;
 }
 
 export function createTableCounters(): TableCounters {
-  return { filterChecks: 0, filterNegatives: 0, filterFalsePositives: 0, getBytesRead: 0 };
+  return {
+    filterChecks: 0,
+    filterNegatives: 0,
+    filterFalsePositives: 0,
+    getBytesRead: 0,
+    getFileReads: 0,
+  };
 }
 
 export class Table implements CacheOwner {
@@ -186,7 +193,8 @@ export class Table implements CacheOwner {
       metadata.filterLength === 0
         ? new Uint8Array(0)
         : this.reader.read(metadata.filterOffset, metadata.filterLength);
-    this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
+    this.#onRead(metadata.indexLength);
+    if (metadata.filterLength > 0) this.#onRead(metadata.filterLength);
     const loaded = { index, filter: openFilter(metadata, filterBytes) };
     const placesBytes = CachedBlocks.BYTES_PER_BLOCK * metadata.blockCount;
     const sizeBytes = index.memoryBytes + filterBytes.length + placesBytes;
@@ -278,6 +286,7 @@ export class Table implements CacheOwner {
 
   readonly #onRead = (bytes: number): void => {
     this.#counters.getBytesRead += bytes;
+    this.#counters.getFileReads++;
   };
 
   #getCachedBlock(number: number): Uint8Array | undefined {
