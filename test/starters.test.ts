@@ -102,12 +102,13 @@ describe.skipIf(!isInstallEnabled)(
     test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
       await runRingbenchNew(tempDir, "engine mine");
       const dir = path.join(tempDir, "mine");
+      edit(path.join(dir, "package.json"), ["ringbench start", "ringbench start --seconds 1"]);
       await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
       const { clone, out } = await runWorkflow(dir);
-      // R6 is the durability rule of the conformance suite (docs/extend/own-engine.md).
-      expect(out).toMatch(/^pass +R6 /m);
+      expect(out).toMatch(/^mine conforms: .*--suite faults.*^Why they differ/ms);
       const [report] = fs.globSync("results/*/report.html", { cwd: clone });
       expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
+      expect(await shell(clone, "npm run grid -- --time 0.2s")).toMatch(/^mine +ONE /m);
       expect(await shell(clone, "git status --porcelain")).toBe("");
 
       // A gate in this project uses the ringbench that is installed there.
@@ -136,7 +137,7 @@ describe.skipIf(!isInstallEnabled)(
           readText("docs/extend/starting-a-project.md"),
           "## An engine",
         );
-        expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
+        expect(await shell(dir, commands.join("\n"), env)).toMatch(/^mine conforms/m);
         expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
       } finally {
         fs.rmSync(dir, { recursive: true, force: true });

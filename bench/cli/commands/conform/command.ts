@@ -53,6 +53,7 @@ interface ConformFlags {
   readonly bench: boolean;
   readonly dir?: string;
   readonly json?: true;
+  readonly verbose?: true;
 }
 
 export function createConformCommand(context: CliContext, done: (exit: Exit) => void): Command {
@@ -66,6 +67,7 @@ export function createConformCommand(context: CliContext, done: (exit: Exit) => 
     .option("--timeout <seconds>", "time limit per case", "60")
     .option("--no-bench", "skip the benchmark")
     .option("--dir <dir>", "folder for temporary data, removed afterwards", "results")
+    .option("--verbose", "also list the cases that passed or do not apply")
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (module: string | undefined, flags: ConformFlags) => {
@@ -125,7 +127,11 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
       : undefined;
   const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
   if (flags.json === true) context.out(`${JSON.stringify(redactDocument(document))}\n`);
-  else context.out(formatConformReport(context.program, document, withBench));
+  else {
+    // Whoever selects cases wants to see which ones ran.
+    const listsAll = flags.verbose === true || flags.filter !== undefined;
+    context.out(formatConformReport(context.program, document, { withBench, listsAll }));
+  }
   return reportOutcome(context, document, display.signal.aborted);
 }
 
@@ -227,7 +233,7 @@ function adviseOnSyncs(program: string, { module, cases }: ConformDocument): str
 function formatConformReport(
   program: string,
   document: ConformDocument,
-  withBench: boolean,
+  { withBench, listsAll }: { readonly withBench: boolean; readonly listsAll: boolean },
 ): string {
   const { engine, policy, version, passed, failed, notApplicable, partial } = document;
   const title = formatTitle(policy, engine, version);
@@ -235,8 +241,9 @@ function formatConformReport(
     toSingleLine(policy === undefined ? `${title}: ${document.description}` : title),
     "",
   ];
-  const width = Math.max(10, ...document.cases.map(({ rule }) => rule.length));
-  for (const testCase of document.cases) {
+  const listed = document.cases.filter(({ outcome }) => listsAll || outcome === "failed");
+  const width = Math.max(10, ...listed.map(({ rule }) => rule.length));
+  for (const testCase of listed) {
     const claims = testCase.claims.map((claim) => `supports.${claim}`).join(", ");
     const detail = testCase.outcome === "not-applicable" ? `: ${testCase.reason}` : "";
     lines.push(
@@ -249,7 +256,7 @@ function formatConformReport(
     lines.push(`      observed: ${testCase.message}`);
     lines.push(`      to reproduce: ${testCase.repeat}`);
   }
-  lines.push("");
+  if (listed.length > 0) lines.push("");
   const syncAdvice = adviseOnSyncs(program, document);
   const caveat = syncAdvice === undefined ? "" : ", but its syncs were not tested";
   const verdict = document.conforms ? `conforms${caveat}` : "does not conform";
@@ -263,7 +270,15 @@ function formatConformReport(
     lines.push("The benchmark was skipped, since the engine is incorrect.");
   lines.push("");
   if (document.benchmark !== undefined) lines.push(formatBenchmark(document.benchmark), "");
-  return lines.join("\n");
+  return [...lines, ...suggestFaultSuite(program, document)].join("\n");
+}
+
+/** The cases check the contract, which lets an engine without checksums lose damaged data. */
+function suggestFaultSuite(program: string, document: ConformDocument): string[] {
+  const { module, conforms, partial, policy, supports } = document;
+  if (!conforms || partial || policy !== undefined || !supports.persistent) return [];
+  const args = formatCommand(["engines", "--suite", "faults", "--engines", module]);
+  return [`next, to test it with damaged files and a full disk: ${program} ${args}`, ""];
 }
 
 const RECORDS = 30_000;

@@ -16,6 +16,10 @@ import type { Tarball } from "./tarball.ts";
 
 const SOURCE = "src/engine.ts";
 const NAME_LENGTH_MAX = 40;
+/** The grid of `start`. */
+const GRID_FLAGS =
+  "--level ONE,QUORUM,ALL --workload workloada --target processes --clients 4 --value 1000 --time 2s";
+const OUT_FLAG = "--out results/$(date +%Y%m%d-%H%M%S)";
 
 export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
   const name = deriveEngineName(dir);
@@ -26,9 +30,9 @@ export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarb
   const scripts = {
     ...(isCompiled && { build: "tsc" }),
     test: `tsc && ringbench conform ${engine} --no-bench`,
-    bench:
-      `${build}ringbench engines --engines hashlog,${engine} --benchmarks fillrandom,readrandom ` +
-      "--records 100000 --repeat 3 --out results/$(date +%Y%m%d-%H%M%S)",
+    bench: `${build}ringbench start --engines ${engine},hashlog,lsm,memory --quorum-operations 0`,
+    grid: `${build}ringbench quorum --engine ${engine},lsm ${GRID_FLAGS} ${OUT_FLAG}`,
+    faults: `${build}ringbench engines --suite faults --engines ${engine} ${OUT_FLAG}`,
     ringbench: "ringbench",
   };
   const compilerOptions = {
@@ -73,7 +77,7 @@ export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarb
   return {
     home: ".",
     files: withReadme(files, ".", readme),
-    steps: ["npm install", "npm test", "npm run bench"],
+    steps: ["npm install", "npm test", "npm run bench", "npm run grid", "npm run faults"],
     notes: ["Commit these files with the package-lock.json that `npm install` writes."],
   };
 }
