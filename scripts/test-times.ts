@@ -6,7 +6,13 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { sum } from "../engines/sum.ts";
-import { chooseSlowFiles, type FileTime, QUICK_FRACTION, SLOW_LIST } from "../test/tiers/tiers.ts";
+import {
+  chooseSlowFiles,
+  type FileTime,
+  QUICK_FRACTION,
+  readNightlyFiles,
+  SLOW_LIST,
+} from "../test/tiers/tiers.ts";
 
 const MEASURE_COMMAND = ".ci/run";
 
@@ -52,7 +58,7 @@ function main(): void {
   if (!values.write) return;
 
   // A slow file that was not measured would move to the quick tier.
-  const measured = new Set(times.map(({ file }) => file));
+  const measured = new Set([...times.map(({ file }) => file), ...readNightlyFiles()]);
   const files = fs.globSync("test/**/*.test.ts", { cwd: path.join(import.meta.dirname, "..") });
   const missing = files.find((file) => !measured.has(file));
   if (missing !== undefined)

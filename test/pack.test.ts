@@ -1,10 +1,10 @@
 // Tests the package as a new user gets it: installed into an empty folder, and run there by the
 // Node that runs this test.
 //
-// With RINGBENCH_INSTALL=1, CI follows the manual's commands to install from the tarball and from a
-// Git URL, then runs the default benchmark and imports every export. Nightly runs do that with
-// every version of npm. They also inspect the tarball, installed without optional dependencies to
-// prove that the native engines may be absent.
+// With RINGBENCH_INSTALL=1, CI follows the manual's commands to install from the tarball, then
+// runs the default benchmark and imports every export. Nightly runs do that from a Git URL too, and
+// with every version of npm. They also inspect the tarball, installed without optional dependencies
+// to prove that the native engines may be absent.
 
 import { execFile, spawnSync } from "node:child_process";
 import {
@@ -157,9 +157,8 @@ const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
 const SOURCES = ["a tarball", "a Git URL"] as const;
 
 const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, source }))).filter(
-  // Outside nightly runs there are only two installs: the tarball with npm 10, and the Git URL with
-  // npm 12, which refuses Git dependencies and install scripts unless the project allows them.
-  ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
+  // An install from a Git URL takes minutes, because npm first builds the package.
+  ({ npm, source }) => isNightly || (source === "a tarball" && npm === 12),
 );
 const INSTALL_COMMANDS = readCommands(
   readText("docs/extend/starting-a-project.md"),
@@ -235,12 +234,9 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   });
 
   test("the default benchmark runs and writes its report", async () => {
-    // The trials of all engines take a minute. How the package was installed decides only which
-    // engines load, and the next test checks that.
-    const engines = source === "a tarball" ? ENGINES : ["lsm"];
-    const selection = engines === ENGINES ? "" : `--engines ${engines}`;
+    const engines = ["hashlog", "lsm", "memory"];
     const size = "--seconds 1 --quorum-operations 200 --out report";
-    const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${selection} ${size}`);
+    const { stdout } = await shell(`${INSTALL_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("operations/s in YCSB");
     const measured = listEngines(readFileSync(join(projectDir, "report", "result.json"), "utf8"));
     expect(measured).toEqual(expect.arrayContaining(engines));

@@ -25,6 +25,7 @@ import { wallClockMs } from "../../engines/storage/machine.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { ROCKSDB_PACKAGE } from "../skips/skips.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../support/cluster.ts";
+import { selectCases } from "../support/nightly.ts";
 import { startNodeInProcess } from "./server/single-node.ts";
 
 const POLLING = { timeout: 300_000, interval: 250 };
@@ -242,7 +243,7 @@ async function checkEngine(engine: string, supports: Capabilities): Promise<void
 
 // The tests mostly wait for the timers of nodes. More at once would queue for the lock on ports.
 vi.setConfig({ maxConcurrency: 4 });
-for (const engine of [...engineNames(), FROM_FILE]) {
+for (const engine of [...selectCases(engineNames(), ["hashlog", "lsm", "memory"]), FROM_FILE]) {
   const { supports } = await loadEngine(engine);
   if (!supports.persistent || !supports.scan) continue;
   const name = `${engine} keeps all keys through a kill, hints, anti-entropy, a join and a restart`;

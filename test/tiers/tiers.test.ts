@@ -3,22 +3,29 @@ import fs from "node:fs";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
 import { readText } from "../tidy/checkout.ts";
-import { chooseSlowFiles, listAlwaysQuickFiles, readSlowFiles, selectFiles } from "./tiers.ts";
+import {
+  chooseSlowFiles,
+  listAlwaysQuickFiles,
+  readNightlyFiles,
+  readSlowFiles,
+  selectFiles,
+} from "./tiers.ts";
 
 const files = fs.globSync("test/**/*.test.ts").toSorted();
 const slow = readSlowFiles();
+const listed = [...slow, ...readNightlyFiles()];
 
-describe("test/tiers/slow.txt", () => {
+describe("slow.txt with nightly.txt", () => {
   test("lists only test files that exist, without duplicates", () => {
-    expect(slow.filter((file) => !files.includes(file))).toEqual([]);
-    expect(slow).toEqual([...new Set(slow)]);
+    expect(listed.filter((file) => !files.includes(file))).toEqual([]);
+    expect(listed).toEqual([...new Set(listed)]);
   });
 
   test.each(listAlwaysQuickFiles())(
     "does not list %s, which is always in the quick tier",
     (file) => {
       expect(files).toContain(file);
-      expect(slow).not.toContain(file);
+      expect(listed).not.toContain(file);
     },
   );
 });
@@ -33,7 +40,7 @@ async function listFiles(script: string): Promise<string[]> {
 }
 
 test("each test file is in exactly one tier", async () => {
-  expect(await listFiles("test")).toEqual(files.filter((file) => !slow.includes(file)));
+  expect(await listFiles("test")).toEqual(files.filter((file) => !listed.includes(file)));
   expect(await listFiles("test:slow")).toEqual(slow.toSorted());
 });
 
@@ -48,7 +55,7 @@ test.each([["test/engines"], ["--maxWorkers=1", slow[0]!], ["-t", "a name"]])(
 
 test("the value of a flag is not treated as a file filter", () => {
   const { exclude } = selectFiles("quick", ["run", "--mode", "quick", "--maxWorkers", "1"]);
-  expect(exclude).toEqual(slow);
+  expect(exclude).toEqual(listed);
 });
 
 test.each([

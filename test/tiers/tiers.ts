@@ -1,5 +1,5 @@
-// The two tiers of tests. The slow tier consists of the files in slow.txt, and the quick tier of
-// all other files, so a new file is in the quick tier until it has been measured.
+// The tiers of tests. CI runs the slow tier, which slow.txt lists, and the quick tier. It has no time
+// for the files in nightly.txt. A new file is in the quick tier until it has been measured.
 
 import { globSync, readFileSync } from "node:fs";
 import path from "node:path";
@@ -42,7 +42,15 @@ export interface FileTime {
 
 /** Returns the files of the slow tier, slowest first, as paths from the root of the repository. */
 export function readSlowFiles(): string[] {
-  const lines = readFileSync(SLOW_LIST, "utf8").split("\n");
+  return readList(SLOW_LIST);
+}
+
+export function readNightlyFiles(): string[] {
+  return readList(path.join(import.meta.dirname, "nightly.txt"));
+}
+
+function readList(file: string): string[] {
+  const lines = readFileSync(file, "utf8").split("\n");
   return lines.filter((line) => line !== "");
 }
 
@@ -62,7 +70,8 @@ export function selectFiles(
   const { filter, options } = parseCLI(["vitest", ...args]);
   if (filter.length > 0 || options.testNamePattern !== undefined) return all;
   const slow = readSlowFiles();
-  return mode === "slow" ? { include: slow, exclude: [] } : { include: all.include, exclude: slow };
+  if (mode === "slow") return { include: slow, exclude: [] };
+  return { include: all.include, exclude: [...slow, ...readNightlyFiles()] };
 }
 
 /**

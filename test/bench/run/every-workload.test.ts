@@ -10,6 +10,7 @@ import { WORKLOAD_NAMES } from "../../../workloads/catalogue.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { Random } from "../../../workloads/random.ts";
 import { findPostgresFolder } from "../../skips/skips.ts";
+import { selectCases } from "../../support/nightly.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-every-workload-"));
@@ -45,7 +46,7 @@ async function expectPassed(...args: string[]): Promise<Result["rows"]> {
   return rows;
 }
 
-describe.each(["1", "16"])("with %s clients", (clients) => {
+describe.each(selectCases(["1", "16"], ["16"]))("with %s clients", (clients) => {
   test.each([
     ["the catalogue", named.length, "--workload", named.join(), ...SIZES],
     ["db_bench", DB_BENCHMARK_NAMES.length, "--benchmarks", DB_BENCHMARK_NAMES.join(), ...SIZES],

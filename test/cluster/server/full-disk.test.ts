@@ -19,6 +19,7 @@ import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { canMount, ROCKSDB_PACKAGE } from "../../skips/skips.ts";
 import { reservePort } from "../../support/free-port.ts";
+import { selectCases } from "../../support/nightly.ts";
 import { createClientRuntime } from "./single-node.ts";
 
 const RINGBENCH = path.join(import.meta.dirname, "../../../bin/ringbench");
@@ -172,7 +173,9 @@ const SLOW = { timeout: 180_000 };
 const mayMount = canMount();
 const TITLE = "a node comes back from a full disk with all acknowledged writes";
 
-for (const engine of engineNames().filter((name) => !["null", "rocksdb"].includes(name))) {
+const ENGINES = selectCases(engineNames(), ["hashlog", "lsm", "memory"]);
+
+for (const engine of ENGINES.filter((name) => !["null", "rocksdb"].includes(name))) {
   test.skipIf(!mayMount)(`${engine}: ${TITLE} (needs mount)`, SLOW, () => fillAndResume(engine));
 }
 
@@ -182,7 +185,7 @@ test.skipIf(!mayMount || !fs.existsSync(ROCKSDB_PACKAGE))(
   () => fillAndResume("rocksdb"),
 );
 
-for (const driver of DRIVER_NAMES) {
+for (const driver of selectCases(DRIVER_NAMES, ["lmdb-native"])) {
   test.skipIf(!mayMount || !process.env.RINGBENCH_DRIVERS)(
     `${driver}: ${TITLE} (needs mount and RINGBENCH_DRIVERS)`,
     SLOW,

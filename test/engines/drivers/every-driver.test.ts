@@ -10,6 +10,7 @@ import type { ConformDocument } from "../../../reports/model/commands/conform.ts
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "../../bench/cli/new-dir.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
+import { selectCases } from "../../support/nightly.ts";
 import { attachSession } from "./attach-session.ts";
 
 const SHOP = path.join(import.meta.dirname, "../../../docs/examples/shop-workload.ts");
@@ -21,7 +22,8 @@ async function measure(...args: string[]): Promise<Result["rows"]> {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")).rows;
 }
 
-for (const name of DRIVER_NAMES) {
+// The sample has a driver in each language.
+for (const name of selectCases(DRIVER_NAMES, ["lmdb-native", "pebble", "redb"])) {
   describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${name} (needs RINGBENCH_DRIVERS)`, () => {
     test("conforms", async () => {
       const { out } = await cli("conform", name, "--no-bench", "--json", "--dir", newDir());

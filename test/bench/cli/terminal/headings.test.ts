@@ -61,7 +61,7 @@ test.each([
   ["--reads 90% --skew 0.5", "skew 0.5"],
   ["--workload workloada --property writeallfields=true", "writeallfields true"],
 ])("choose %s states its properties", async (flags, text) => {
-  const command = `choose --engines lsm,hashlog --data 1MB ${flags}`;
+  const command = `choose --engines lsm,hashlog --data 1MB --seconds 1 ${flags}`;
   const { terminal, conditions } = await run(command, fakeCli);
   expect(terminal).toContain(text);
   expect(conditions[0]).toContain(text);

@@ -8,6 +8,7 @@ import { findNodePid } from "../../../../../bench/stores/cluster/process-cluster
 import { AdminClient } from "../../../../../cluster/transport/grpc/admin-client.ts";
 import { wallClockMs } from "../../../../../engines/storage/machine.ts";
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
+import { selectCases } from "../../../../support/nightly.ts";
 import { cli } from "../../run-cli.ts";
 import { POLLING, paste } from "./operator.ts";
 
@@ -239,17 +240,20 @@ describe("a cluster whose ring has changed", () => {
   });
 });
 
-describe.each(["hashlog", "memory", "lmdb", "sqlite"])("one node on %s", (engine) => {
-  const { dir, succeed, readAll, takeSnapshot } = useCluster("--nodes", "1", "--engine", engine);
+describe.each(selectCases(["hashlog", "memory", "lmdb", "sqlite"], ["hashlog", "memory"]))(
+  "one node on %s",
+  (engine) => {
+    const { dir, succeed, readAll, takeSnapshot } = useCluster("--nodes", "1", "--engine", engine);
 
-  test("returns to its snapshot", async () => {
-    await takeSnapshot();
-    await clusterDown(dir);
-    await succeed("cluster", "restore", "monday", "--node", "n1");
-    await clusterUp(dir);
-    expect(await readAll()).toEqual(AT_SNAPSHOT);
-  });
-});
+    test("returns to its snapshot", async () => {
+      await takeSnapshot();
+      await clusterDown(dir);
+      await succeed("cluster", "restore", "monday", "--node", "n1");
+      await clusterUp(dir);
+      expect(await readAll()).toEqual(AT_SNAPSHOT);
+    });
+  },
+);
 
 describe("a stopped node", () => {
   const { dir, run, succeed, readAll, takeSnapshot } = useCluster("--nodes", "1");

@@ -12,7 +12,8 @@ import { createSharingCli } from "./sharing-cli.ts";
 
 const cli = createSharingCli();
 
-const SMALL = ["--operations", "300", "--records", "60", "--clients", "6"];
+/** The engine is not the subject, and `memory` is the cheapest to simulate. */
+const SMALL = "--engine memory --operations 300 --records 60 --clients 6".split(" ");
 const LEVEL_ONE = ["--read-level", "ONE", "--write-level", "ONE"];
 const THREE_CENTRES = ["--dc", "a:2,b:2,c:2"];
 /** The cluster that the prediction assumes. */

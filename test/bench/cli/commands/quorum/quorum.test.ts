@@ -23,7 +23,8 @@ interface SweepAnswer {
 }
 
 /** A small workload for clusters that span data centres, where each run takes seconds. */
-const SMALL = [...["--operations", "1000", "--records", "200", "--clients", "24", "--seed", "5"]];
+/** The engine is not the subject, and `memory` is the cheapest to simulate. */
+const SMALL = "--engine memory --operations 1000 --records 200 --clients 24 --seed 5".split(" ");
 
 let dir = "";
 beforeAll(() => {

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { formatPlanDetails, formatPlanSummary } from "../../../../../bench/plan/format-plan.ts";
 import { GATE_VARIABLE, type GateOrder } from "../../../../../bench/system/gate-link.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
+import { selectCases } from "../../../../support/nightly.ts";
 import { countedCli } from "../../counted-cli.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 import { unwrap } from "../../unwrap.ts";
@@ -57,7 +58,7 @@ test("--list shows the title of each preset, including those of published result
   expect(out).toMatch(/^wisckey +Key-value separation$/m);
 });
 
-test.each(["coordinated-omission", "stale-reads"])(
+test.each(selectCases(["coordinated-omission", "stale-reads"], ["coordinated-omission"]))(
   "preset %s reproduces its published result",
   async (name) => {
     const out = path.join(dir, name);
