@@ -19,8 +19,7 @@ const MARGIN_PX = 8;
 const WEBP_QUALITY = 90;
 
 async function captureFirstScreen(page: Page): Promise<Buffer> {
-  // The README has the values as text, so the picture ends with the charts.
-  const { y, height } = (await page.locator("#levels .canvas").first().boundingBox())!;
+  const { y, height } = (await page.locator("#why .reasons").first().boundingBox())!;
   return page.screenshot({ clip: { x: 0, y: 0, width: WIDTH_PX, height: y + height + MARGIN_PX } });
 }
 

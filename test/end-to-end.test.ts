@@ -26,14 +26,14 @@ function readRows(dir: string) {
   return rows;
 }
 
-test("start measures the levels on nodes, YCSB A to F, and every combination of R and W", () => {
+test("start measures YCSB A, C and E, the levels on nodes, and every combination of R and W", () => {
   const dir = newDir();
   const out = ringbench(dir, "start --engines memory --seconds 1 --quorum-operations 50 --out out");
   expect(out).toMatch(/^report: .*report\.html$/m);
   const rows = readRows(dir);
   const local = rows.filter(({ cluster }) => cluster === undefined);
   expect([...new Set(local.map(({ engine, benchmark }) => `${engine} ${benchmark}`))]).toEqual(
-    [..."abcdef"].map((letter) => `memory workload${letter}`),
+    [..."ace"].map((letter) => `memory workload${letter}`),
   );
   const simulated = rows.filter(({ target }) => target === "sim");
   const quorums = simulated.map(({ cluster }) => `${cluster!.r}${cluster!.w}`);
@@ -48,7 +48,9 @@ test("start measures the levels on nodes, YCSB A to F, and every combination of 
     expect(staleness!.reads).toBeGreaterThan(0);
     if (cluster!.level !== "ONE") expect(staleness!.staleReads).toBe(0);
   }
-  expect(out).toMatch(/^YCSB A on 3 nodes$.*^QUORUM takes .*^Thousands of operations/ms);
+  expect(out).toMatch(/^Engines alone.*^YCSB A on 3 nodes .*^QUORUM takes /ms);
+  expect(out).toMatch(/ QUORUM .* 0 of [\d,]+ guaranteed$/m);
+  expect(out).toMatch(/The engine took \d+ (to \d+ )?% of the processor time/);
 });
 
 test("run measures each engine and repetition of an experiment file", () => {

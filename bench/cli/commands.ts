@@ -6,8 +6,8 @@ import type { CommandTable } from "./program.ts";
 const CORE_COMMANDS: CommandTable = {
   start: {
     group: COMMAND_GROUPS.compare,
-    summary: "for a first look: compare consistency levels, then every engine",
-    about: "compare consistency levels, then run YCSB A to F on every installed engine",
+    summary: "for a first look: compare our engines and consistency levels",
+    about: "show what each of our engines trades away, and what each consistency level costs",
     load: async () => (await import("./commands/start/command.ts")).createStartCommand,
   },
   choose: {

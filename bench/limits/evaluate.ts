@@ -14,11 +14,8 @@ import { computeSpread } from "../../reports/analysis/groups.ts";
 import { readInSlowestCentre } from "../../reports/analysis/metrics/centres.ts";
 import { HELD_UP } from "../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../reports/analysis/metrics/late-generator.ts";
-import {
-  type EventCount,
-  type Metric,
-  readSamples,
-} from "../../reports/analysis/metrics/metrics.ts";
+import type { EventCount, Metric } from "../../reports/analysis/metrics/metric.ts";
+import { readSamples } from "../../reports/analysis/metrics/metrics.ts";
 import { findBacklogProblem, isOverloaded } from "../../reports/analysis/overload.ts";
 import {
   countRunsNeeded,

@@ -11,7 +11,7 @@ import {
   removeRateSuffix,
   type Units,
 } from "../../engines/quantity.ts";
-import type { MetricUnit } from "../../reports/analysis/metrics/metrics.ts";
+import type { MetricUnit } from "../../reports/analysis/metrics/metric.ts";
 import type { Statement } from "../../reports/analysis/statement.ts";
 import type { Limit } from "./evaluate.ts";
 

@@ -1,8 +1,5 @@
 # Compares the engines, then shows how the read and write quorums (R and W) affect a cluster. Takes
 # less than three minutes.
-#
-# `npm start` runs the same benchmarks, but repeats them until it can tell the engines apart, and
-# loads more records than fit in their caches.
 title: YCSB A to F on every engine present, and every R and W of a cluster
 parts:
   engines:

@@ -1,6 +1,6 @@
 # title: Our engines at ONE, QUORUM and ALL, on node processes, under YCSB A, B and C
 #
-# `npm start` begins with the first workload of this grid. With few clients and synced writes, a
+# `npm start` ends with the first workload of this grid. With few clients and synced writes, a
 # request waits for its replicas, and not for a processor.
 quorum:
   engine: [hashlog, lsm, memory]

@@ -3,7 +3,7 @@
 
 import type { Result } from "../model/result.ts";
 import type { ComparisonSet, Group, Subject } from "./groups.ts";
-import type { Metric } from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
 import { readShownValue } from "./metrics/summary.ts";
 import { findGroupProblem } from "./problems.ts";
 

@@ -2,7 +2,8 @@
 // is its verdict in the original result.
 
 import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
-import { findMetric, type Metric } from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
+import { findMetric } from "./metrics/metrics.ts";
 import { parseStatement } from "./statement.ts";
 
 /** Returns the metric on the left side of a claim, which is the last word before its test. */

@@ -2,7 +2,8 @@
 // files.
 
 import type { Group } from "./groups.ts";
-import { METRICS, type Metric } from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
+import { METRICS } from "./metrics/metrics.ts";
 import { findProblem, findRowProblems, type RowProblem } from "./validity.ts";
 
 /** The metrics for tables that show only throughput and latency. */

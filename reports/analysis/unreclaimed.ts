@@ -2,7 +2,8 @@
 
 import type { Row } from "../model/result.ts";
 import type { Unreclaimed } from "../model/row/unreclaimed.ts";
-import { type Metric, SETTLED_OPS_PER_SEC } from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
+import { SETTLED_OPS_PER_SEC } from "./metrics/metrics.ts";
 
 /** The rows of a result, or those of a choice. */
 type Rows = readonly (Pick<Row, "unreclaimed"> &

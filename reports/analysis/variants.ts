@@ -10,14 +10,8 @@ import { z } from "zod";
 import type { Result, Row } from "../model/result.ts";
 import { getEngineLabel, getStore } from "../stored/rows.ts";
 import { type ComparisonSet, type Group, measuresHarness, type Subject } from "./groups.ts";
-import {
-  DISK_BYTES,
-  ENGINE_MEMORY,
-  hasWrites,
-  type Metric,
-  P99,
-  readSamples,
-} from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
+import { DISK_BYTES, ENGINE_MEMORY, hasWrites, P99, readSamples } from "./metrics/metrics.ts";
 import { readShownValue } from "./metrics/summary.ts";
 import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";

@@ -19,13 +19,8 @@ import {
   type Spread,
 } from "./groups.ts";
 import { findExcessiveOmission } from "./left-out.ts";
-import {
-  CHOICE_OPS_PER_SEC,
-  type Metric,
-  OPS_PER_SEC,
-  P99,
-  SETTLED_OPS_PER_SEC,
-} from "./metrics/metrics.ts";
+import type { Metric } from "./metrics/metric.ts";
+import { CHOICE_OPS_PER_SEC, OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "./metrics/metrics.ts";
 import { readShownValue } from "./metrics/summary.ts";
 import { PRACTICAL_SECONDS_MAX } from "./practical-time.ts";
 import { findGroupProblem } from "./problems.ts";

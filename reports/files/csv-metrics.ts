@@ -1,6 +1,7 @@
 // Gives each metric a column in rows.csv and medians.csv, without moving the existing columns.
 
-import { ENGINE_CPU, METRICS, type Metric } from "../analysis/metrics/metrics.ts";
+import type { Metric } from "../analysis/metrics/metric.ts";
+import { ENGINE_CPU, METRICS } from "../analysis/metrics/metrics.ts";
 import type { Row } from "../model/result.ts";
 
 /** Metrics that already have a column whose name predates METRICS and must not change. */
@@ -26,6 +27,7 @@ const ADDED_COLUMNS: readonly string[] = [
   ...[ENGINE_CPU_COLUMN, "threads"],
   ...["keysPerWrite", "keysPerRead", "misses", "keyShape", "scanMode", "clusterDigests"],
   ...["engineMemoryBytes", "mappedBytes", "peakDiskBytes", "siblings"],
+  ...["bytesPerRead", "fileReads", "cacheHits", "filteredReads", "stalled"],
 ];
 
 /** Says how the operations of a run reached its store. The cells of defaults are empty. */

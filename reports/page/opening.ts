@@ -4,6 +4,7 @@
 //  2. A grid says what each consistency level costs.
 //  3. Variants of an engine are compared with their base.
 //  4. The main answer is about mixed stores, about quorums, or about engines.
+//  5. The costs of engines show why they differ.
 
 import { isAgeingSet } from "../analysis/ageing.ts";
 import { type ComparisonSet, listReportSubjects, type Subject } from "../analysis/groups.ts";
@@ -37,6 +38,7 @@ import { renderAlerts } from "./sections/notes-section.ts";
 import { renderSameWorkloadSection } from "./sections/same-workload-section.ts";
 import { hasOwnClaims, hasStoredAnswer, renderStudySection } from "./sections/study-section.ts";
 import { renderSweepSection } from "./sections/sweep-section.ts";
+import { renderTradeoffSection } from "./sections/tradeoff-section.ts";
 import { renderVariantSection } from "./sections/variant-section.ts";
 
 export interface ComparedResults {
@@ -118,19 +120,34 @@ export function renderOpening(
   const main = isMeasured || computed === undefined ? answer : (!study && alerts) || undefined;
   const agreements = results.map(renderAgreement);
   const claims = renderClaimsSection(results);
-  const first = [...(isSecond ? [ownGrid, main] : [main, ownGrid]), sweeps.markup];
+  const why = renderTradeoffSection(engineVerdicts.map(({ set }) => set));
+  const answers = orderAnswers(main, ownGrid, why?.markup, { isSecond, hasChoices });
+  const first = [...answers, sweeps.markup];
   if (!hasRecommendation && grid === undefined && !levels) first.reverse();
   first.splice(hasOtherAnswer ? first.length : 0, 0, variants?.markup);
   const ordered = study
-    ? [study.markup, ownGrid, claims, variants?.markup, agreements, main]
+    ? [study.markup, ownGrid, claims, variants?.markup, agreements, main, why?.markup]
     : [first, agreements, claims];
   return {
     markup: html`${ordered}
 ${computed}`,
-    charts: [variants, grid, quorumAnswer, sweeps].flatMap((part) => part?.charts ?? []),
+    charts: [variants, grid, quorumAnswer, sweeps, why].flatMap((part) => part?.charts ?? []),
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };
+}
+
+/** Why the engines differ follows the main answer. In `start` the levels stand beside that. */
+function orderAnswers(
+  main: Markup | undefined,
+  grid: Markup | undefined,
+  why: Markup | undefined,
+  { isSecond, hasChoices }: { readonly isSecond: boolean; readonly hasChoices: boolean },
+): (Markup | undefined)[] {
+  const explained = html`${main}${why}`;
+  if (!isSecond) return [explained, grid];
+  if (!hasChoices || why === undefined) return [grid, explained];
+  return [html`${main}<div class="side-by-side">${why}${grid}</div>`];
 }
 
 /** @param isAboutEngines whether clusters are only an example, unless they form a leading grid */

@@ -16,7 +16,7 @@ import {
   listReportSubjects,
 } from "../analysis/groups.ts";
 import { omitComputedRows } from "../analysis/metrics/computed.ts";
-import type { Metric } from "../analysis/metrics/metrics.ts";
+import type { Metric } from "../analysis/metrics/metric.ts";
 import { compareVariants } from "../analysis/variants.ts";
 import { isVirtual } from "../analysis/verdict.ts";
 import { formatCountWithNoun, formatDuration, formatInstant } from "../format.ts";

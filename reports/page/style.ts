@@ -253,6 +253,32 @@ const CHARTS = `
   display: grid; grid-template-columns: repeat(2, minmax(0, 1fr)); gap: 26px 28px;
   margin-top: 20px;
 }
+.why { display: grid; gap: 4px 28px; align-items: start; }
+.why > * { min-width: 0; }
+.why table { width: 100%; }
+.why th, .why td { padding: 3px 0 3px 8px; }
+.why th:first-child { padding-left: 0; }
+.why .canvas { height: 240px; }
+.why .reasons { overflow-wrap: anywhere; }
+#why > .legend-text { font-size: 12.5px; max-width: none; }
+@media screen and (min-width: 1100px) {
+  main > #why .why:has(.chart) { grid-template-columns: minmax(0, 4fr) minmax(0, 3fr); }
+  .side-by-side {
+    display: grid; gap: 12px; grid-template-columns: minmax(0, 11fr) minmax(0, 9fr);
+  }
+  .side-by-side > * { margin-top: 12px; padding: 12px 18px; }
+  .side-by-side #why > h2, .side-by-side .verdict > .answer:first-child { font-size: 17px; }
+  .side-by-side .answer + .detail { font-size: 13px; }
+  .side-by-side .scroll { margin-top: 4px; }
+  .side-by-side .why .chart { order: -1; }
+  .side-by-side .why .canvas { height: 190px; }
+  .side-by-side .why table { font-size: 12px; }
+  .side-by-side .charted { display: flex; flex-direction: column; }
+  .side-by-side .charted > .charts { order: 1; gap: 14px; }
+  .side-by-side .level-grid { font-size: 11.5px; }
+  .side-by-side .level-grid td { padding: 4px; }
+  .side-by-side .level-grid .tail { display: none; }
+}
 #sweeps .controls select { max-width: none; }
 #sweeps .chart:only-child, .study .chart:only-child { grid-column: 1 / -1; }
 #timeline .charts {

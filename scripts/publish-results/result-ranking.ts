@@ -1,10 +1,10 @@
 // Ranks the engines of one row of a published table.
 
+import type { Metric } from "../../reports/analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   ENGINE_MEMORY,
   MAPPED_FILES,
-  type Metric,
   readSamples,
   SETTLED_OPS_PER_SEC,
 } from "../../reports/analysis/metrics/metrics.ts";

@@ -1,12 +1,12 @@
 // Defines the published experiments, and what the table of each one shows.
 
+import type { Metric } from "../../reports/analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
   ENGINE_MEMORY,
   findMetric,
   MAPPED_FILES,
-  type Metric,
   OPS_PER_SEC,
 } from "../../reports/analysis/metrics/metrics.ts";
 

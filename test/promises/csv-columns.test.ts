@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { formatChartPointsCsv } from "../../reports/addons/charts/chart-points.ts";
 import { CSV_HEAD } from "../../reports/addons/publish/summary.ts";
 import { formatExternalCsv } from "../../reports/addons/tools/external-csv.ts";
-import { METRICS, type Metric, P99 } from "../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../reports/analysis/metrics/metric.ts";
+import { METRICS, P99 } from "../../reports/analysis/metrics/metrics.ts";
 import {
   formatEventsCsv,
   formatMediansCsv,

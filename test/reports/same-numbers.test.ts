@@ -85,8 +85,7 @@ function printYcsb({ rows }: Result): string {
 }
 
 const printChoice = ({ choices }: Result) => toPlainText(formatChoice(choices!.mix!));
-const printStart = ({ choices, rows }: Result) =>
-  toPlainText(formatComparison(choices!, rows, 100));
+const printStart = (result: Result) => toPlainText(formatComparison(result, 100));
 
 const FAULTS = [{ kind: "kill", of: ["n2"], atMs: 1000 }];
 const OPEN_LOOP = { kind: "open", arrivals: "constant", ratePerSec: 500 } as const;
@@ -95,7 +94,7 @@ const SWEEP = [4, 16].flatMap((clients) => {
   return makeClusterRuns("ONE", { loop, concurrency: clients, factors: { clients } });
 });
 const CHOICE = makeChoice("mix");
-const START = [makeChoice("workloada"), makeChoice("workloadb")];
+const START = [makeChoice("workloada"), makeChoice("workloadc")];
 const QUORUMS = [1, 2].map((r) => makeQuorumRow({ r, w: 1, staleReads: 12_345 / r ** 8 }));
 
 const KINDS: Record<string, readonly [Result, print?: (result: Result) => string]> = {

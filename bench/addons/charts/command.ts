@@ -12,12 +12,8 @@ import {
 import { nameCharts } from "../../../reports/addons/charts/chart-names.ts";
 import { formatChartPointsCsv } from "../../../reports/addons/charts/chart-points.ts";
 import type { DrawnChart } from "../../../reports/addons/charts/draw-charts.ts";
-import {
-  findMetric,
-  listStepMetrics,
-  METRICS,
-  type Metric,
-} from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
+import { findMetric, listStepMetrics, METRICS } from "../../../reports/analysis/metrics/metrics.ts";
 import { listStepNames } from "../../../reports/analysis/metrics/steps.ts";
 import type { ChartPaths } from "../../../reports/model/commands/written-files.ts";
 import type { Result } from "../../../reports/model/result.ts";
@@ -221,7 +217,9 @@ function listWarnings(
  * if there are none.
  */
 function selectCharts(name: string, specs: readonly ChartSpec[], result: Result): ChartSpec[] {
-  const sweeps = specs.flatMap((spec) => (spec.kind === "sweep" ? [spec] : []));
+  const sweeps = specs.flatMap((spec) => {
+    return spec.kind === "sweep" && spec.choices.length > 0 ? [spec] : [];
+  });
   const titled = sweeps.flatMap((spec) => {
     const initial = spec.choices[0]!.options.indexOf(name);
     return initial < 0 ? [] : [{ ...spec, choices: [{ ...spec.choices[0]!, initial }] }];

@@ -5,11 +5,8 @@
 
 import { ACROSS_SPLIT, getBlockKey, isAcrossSplit } from "../../../reports/analysis/blocks.ts";
 import { HELD_UP } from "../../../reports/analysis/metrics/held-up.ts";
-import {
-  type EventCount,
-  type Metric,
-  readSamples,
-} from "../../../reports/analysis/metrics/metrics.ts";
+import type { EventCount, Metric } from "../../../reports/analysis/metrics/metric.ts";
+import { readSamples } from "../../../reports/analysis/metrics/metrics.ts";
 import {
   allowForLowerBounds,
   allowForModelError,

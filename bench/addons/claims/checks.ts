@@ -4,7 +4,7 @@
 // a trend or an extreme has several checks per case, all of which must hold. A cell is a set of
 // runs with identical settings (cells.ts).
 
-import type { Metric } from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
 import { DEFAULT_MARGIN } from "../../../reports/analysis/statistics/compare.ts";
 import {
   type Cell,

@@ -9,7 +9,8 @@
 // left. A cell is a set of runs with identical settings (cells.ts).
 
 import { findComputation } from "../../../reports/analysis/metrics/computed.ts";
-import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
+import { findMetric, METRICS } from "../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement, type Statement } from "../../../reports/analysis/statement.ts";
 import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";

@@ -10,7 +10,7 @@ import {
   isCustomMetric,
   TIME,
 } from "../../../reports/analysis/metrics/external-metrics.ts";
-import type { Metric } from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
 import {
   FOUND_READS,
   getMetric,

@@ -13,7 +13,8 @@ import {
 import { listMissingRuns } from "../../../reports/addons/tools/missing-runs.ts";
 import type { ExternalRun } from "../../../reports/addons/tools/reader.ts";
 import { isExternalCost, TIME } from "../../../reports/analysis/metrics/external-metrics.ts";
-import { type Metric, OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
+import { OPS_PER_SEC, P99 } from "../../../reports/analysis/metrics/metrics.ts";
 import { findRunObstacle } from "../../limits/evaluate.ts";
 import { createLostRun } from "../../methods/gate/excluded-runs.ts";
 import {

@@ -156,6 +156,8 @@ const FLAGS_WITHOUT_FORMER_COSTS = ["rate", "nodes", "slow", "hedge", "calibrate
 
 /** Whether a release without costs could have simulated the command. */
 function lacksCosts(commandName: string, flags: FileSpec | null): boolean {
+  // Costs would add a simulation to a `start` that has none.
+  if (commandName === "start" && flags?.["quorum-operations"] === undefined) return false;
   const { costs, target = "sim", engine = "memory", ...others } = flags ?? {};
   if (commandName !== "quorum") return commandName === "start" && costs === undefined;
   const isFormer = FLAGS_WITHOUT_FORMER_COSTS.every((name) => !(name in others));

@@ -30,13 +30,20 @@ import type { CheckedSetting } from "../../../reports/model/quorum-advice.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { toSingleLine } from "../../../reports/text/layout/plain-text.ts";
 import {
+  formatTable,
   formatTables,
   type Table,
   type TableCell,
   type TextLine,
   withStyle,
 } from "../../../reports/text/layout/table.ts";
-import { formatAnswerLines, wrapParts, wrapText } from "../../../reports/text/layout/wrap.ts";
+import {
+  formatAnswerLines,
+  formatTitle,
+  wrapParts,
+  wrapText,
+} from "../../../reports/text/layout/wrap.ts";
+import { formatEngineLegend } from "../../../reports/text/names/own-engines.ts";
 import { shortenStoreNames } from "../../../reports/text/names/store-names.ts";
 import { labelWorkload } from "../../../reports/text/names/workload-names.ts";
 import { composeLevelAnswer, type LevelAnswer } from "../../../reports/text/quorum/level-answer.ts";
@@ -44,6 +51,7 @@ import {
   describeGridEngines,
   describeGridRuns,
   findLeadingGrids,
+  formatStaleCount,
   type LevelGrid,
   listGridGroups,
   listRequestKinds,
@@ -73,13 +81,35 @@ export function formatLevels(
   width: number,
   { hasTables = true, hasAnswer = true } = {},
 ): TextLine[] {
-  const subjects = shortenStoreNames(listReportSubjects([result], labelResults([result])));
-  const grids = findLeadingGrids([result], buildComparisonSets([result], subjects), subjects);
+  const grids = findGrids(result);
   const answer = hasAnswer ? composeLevelAnswer(grids) : undefined;
   return [
     ...(hasTables ? formatLevelGrids(grids, width, mapCheckedSettings([result])) : []),
     ...(answer ? formatLevelAnswer(answer, width) : []),
   ];
+}
+
+/** Formats the grid of `start`, which has introduced the engines, and suggests `quorum` itself. */
+export function formatBriefLevels(result: Result, width: number): TextLine[] {
+  const grids = findGrids(result);
+  const { sentences = [], notes = [] } = composeLevelAnswer(grids) ?? {};
+  const tables = grids.flatMap((grid) => {
+    const conflicts = `conflicts ${result.rows[0]!.cluster!.conflicts}`;
+    const conditions = [...listSharedConditions(grid), conflicts];
+    return [
+      ...formatTitle(labelWorkload(grid.benchmark), conditions, width),
+      ...formatTable(buildLevelTables([grid])[0]!, width),
+      ...listGridGroups(grid).flatMap((group) => formatProblems(group, width)),
+    ];
+  });
+  const [first, ...rest] = sentences;
+  const answer = first === undefined ? [] : [first, [...rest, ...notes].join(" ")];
+  return [...tables, ...formatAnswerLines(answer, width)];
+}
+
+function findGrids(result: Result): LevelGrid[] {
+  const subjects = shortenStoreNames(listReportSubjects([result], labelResults([result])));
+  return findLeadingGrids([result], buildComparisonSets([result], subjects), subjects);
 }
 
 export function formatLevelGrids(
@@ -97,12 +127,8 @@ export function formatLevelGrids(
     ...listGridGroups(grid).flatMap((group) => formatProblems(group, width)),
     "",
   ]);
-  const engines = [...describeGridEngines(grids)].map((entry) => entry.join(": "));
-  const legend = [
-    ...(engines.length > 0 ? [`${engines.join("; ")}.`] : []),
-    describeGridRuns(grids),
-  ];
-  const lines = legend.flatMap((text) => wrapText(text, width, "  "));
+  const legend = [formatEngineLegend(describeGridEngines(grids)), describeGridRuns(grids)];
+  const lines = legend.filter(Boolean).flatMap((text) => wrapText(text, width, "  "));
   return [...tables, ...lines.map((line) => withStyle("dim", line)), ""];
 }
 
@@ -115,8 +141,11 @@ export function buildLevelTables(
   return grids.map((grid) => buildTable(grid, columns, checked));
 }
 
-export function formatLevelAnswer({ sentences, notes }: LevelAnswer, width: number): TextLine[] {
-  return formatAnswerLines([...sentences, ...notes], width);
+export function formatLevelAnswer(
+  { sentences, notes, advice }: LevelAnswer,
+  width: number,
+): TextLine[] {
+  return formatAnswerLines([...sentences, ...notes, ...advice], width);
 }
 
 function describeClients({ lines }: LevelGrid, checked: CheckedSettings): string[] {
@@ -178,16 +207,19 @@ function selectColumns(grids: readonly LevelGrid[]): Column[] {
   return [
     ...(showsThroughput(all) ? [{ title: "ops/s", format: formatThroughput }] : []),
     ...latencies,
-    { title: ["stale", "reads"], format: formatStaleReads },
+    { title: "stale reads", format: formatStaleReads },
     ...defineCount("errors", ERRORS),
     ...defineCount(["lost", "writes"], LOST_WRITES),
   ];
 }
 
-/** "0 %" would look like a guarantee. */
-function formatStaleReads(rows: readonly Row[], checked: CheckedSetting | undefined): string {
-  const share = checked?.client?.staleFraction ?? computeStaleShare(rows);
-  if (share) return formatSharePercent(share);
+/** "0 %" would look like a guarantee, so the counts are shown. */
+function formatStaleReads(rows: readonly Row[], checked: CheckedSetting | undefined): TableCell {
+  const ofClient = checked?.client?.staleFraction;
+  if (ofClient) return formatSharePercent(ofClient);
+  const share = computeStaleShare(rows);
   if (share === undefined) return "not checked";
-  return guaranteesFreshReads(rows) ? "never" : "possible";
+  const guarantee = guaranteesFreshReads(rows) ? "guaranteed" : undefined;
+  const text = formatStaleCount(rows);
+  return { text, remark: share > 0 ? `(${formatSharePercent(share)})` : guarantee };
 }

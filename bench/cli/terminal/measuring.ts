@@ -6,6 +6,7 @@ import { sum } from "../../../engines/sum.ts";
 import { findWrongWork } from "../../../reports/analysis/validity.ts";
 import { formatCommand, formatCountWithNoun } from "../../../reports/format.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
+import type { Note } from "../../../reports/model/row/row-notes.ts";
 import { formatExplanations } from "../../../reports/text/explanation/explanation-text.ts";
 import { type TextLine, toPlainText } from "../../../reports/text/layout/table.ts";
 import { listNotes } from "../../../reports/text/notes.ts";
@@ -59,8 +60,11 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
    * failed.
    */
   print(outcome: Outcome<Details>): Exit | Promise<Exit>;
-  /** Chooses the command to suggest after a benchmark that was neither interrupted nor failed. */
-  suggest(finished: FinishedCommand, details: Details): NextStep | Promise<NextStep> | undefined;
+  /** Chooses what to suggest after a benchmark that was neither interrupted nor failed. */
+  suggest(
+    finished: FinishedCommand,
+    details: Details,
+  ): NextStep | NextStep[] | Promise<NextStep> | undefined;
   /**
    * Returns the name or path of an unredacted row's engine, as `conform` takes it. If this is
    * given, a row that failed a check makes the command exit with 1.
@@ -77,6 +81,8 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   readonly printsReportPath?: boolean;
   /** Whether the notes on the result are left out. Default: false. */
   readonly omitsNotes?: boolean;
+  /** Whether a note is printed without `--verbose`. Default: the weightiest, and the rest's count. */
+  readonly showsNote?: (note: Note) => boolean;
   /** The arguments that resume an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];
 }
@@ -198,8 +204,9 @@ async function conclude<Details>(
   const notes = (hasNotes ? listNotes([result]) : []).filter(({ kind }) => {
     return kind !== "failed-check" || measuring.findEngine === undefined;
   });
+  const selected = measuring.showsNote && !isVerbose ? notes.filter(measuring.showsNote) : notes;
   const closing = [
-    ...formatNotes(notes, width, isVerbose),
+    ...formatNotes(selected, width, isVerbose),
     ...(isVerbose ? formatStages(result, finished.elapsedMs) : []),
     ...formatExplanations(result, getOutputWidth(context)),
   ];
@@ -221,7 +228,7 @@ async function conclude<Details>(
     const next = local.result.traces?.some(({ path }) => isPipe(path))
       ? finished.out && (await suggestReportStep(local))
       : await measuring.suggest(local, details);
-    if (next) print(formatNextStep(context, next));
+    for (const step of [next || []].flat()) print(formatNextStep(context, step));
   }
   return exit;
 }

@@ -56,6 +56,7 @@ import { formatSetHeadings, layOutSets } from "./set-layout.ts";
 import { formatRemarks, markGroups, showsDuration, sortGroups } from "./set-table.ts";
 import { formatStepTables } from "./step-table.ts";
 import { formatVariantLines } from "./variant-lines.ts";
+import { formatWhy } from "./why-table.ts";
 
 interface PrintOptions {
   readonly json: boolean;
@@ -147,6 +148,7 @@ function formatResult(fullResult: Result, width: number, isVerbose: boolean): Te
     ...lines,
     ...formatCentreLatencies(sets, width),
     ...(legend.length > 0 ? [...legend, ""] : []),
+    ...(isVerbose ? formatWhy(result, width) : []),
     ...ageing.flatMap((study) => [...formatAgeingLines(study, width), ""]),
     ...formatClaimsTable(result),
     ...(variants === undefined ? [] : formatVariantLines(variants, width)),

@@ -6,6 +6,7 @@ import { type ComparisonSet, computeSpread, type Group } from "../../../reports/
 import { mapsItsData } from "../../../reports/analysis/metrics/costs.ts";
 import { findDriverShare } from "../../../reports/analysis/metrics/driver-share.ts";
 import { isSingleOperation } from "../../../reports/analysis/metrics/latencies.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
 import {
   DISK_BYTES,
   defineLatency,
@@ -16,7 +17,6 @@ import {
   LOST_WRITES,
   MAPPED_FILES,
   METRICS,
-  type Metric,
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,

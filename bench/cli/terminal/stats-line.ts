@@ -17,6 +17,7 @@ import {
   TOTAL_CPU,
 } from "../../../reports/analysis/metrics/metrics.ts";
 import { computeFoundKeyFraction } from "../../../reports/analysis/metrics/steps.ts";
+import { readShownValue } from "../../../reports/analysis/metrics/summary.ts";
 import {
   formatBytes,
   formatCount,
@@ -39,7 +40,7 @@ export function formatStatsLine(group: Group): string {
     ? (["write", "read", "space"] as const)
     : ["write", "space"];
   const amplifications = kinds.flatMap((kind) => {
-    const value = readMedian(group.rows, findMetric(`${kind}Amplification`)!);
+    const value = readShownValue(group.rows, findMetric(`${kind}Amplification`)!);
     return value === undefined ? [] : [`${kind} ${formatDigits(value)}`];
   });
   const amplified =

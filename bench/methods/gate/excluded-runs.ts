@@ -1,10 +1,7 @@
 // The runs that a gate excludes as unusable, and why.
 
-import {
-  type Metric,
-  OPS_PER_SEC,
-  SETTLED_OPS_PER_SEC,
-} from "../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../reports/analysis/metrics/metric.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics/metrics.ts";
 import { findRowProblems, type RowProblem } from "../../../reports/analysis/validity.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatUnreclaimed } from "../../../reports/text/unreclaimed-text.ts";

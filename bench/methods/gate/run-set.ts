@@ -15,13 +15,11 @@ import { findAnyMetric, TIME } from "../../../reports/analysis/metrics/external-
 import { hasLowerBounds, isMostlyHeldUp } from "../../../reports/analysis/metrics/held-up.ts";
 import { computeFloor } from "../../../reports/analysis/metrics/late-generator.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/metrics/latencies.ts";
+import type { EventCount, Metric, MetricUnit } from "../../../reports/analysis/metrics/metric.ts";
 import {
-  type EventCount,
   formatMetric,
   listStepMetrics,
   METRICS,
-  type Metric,
-  type MetricUnit,
   OPS_PER_SEC,
 } from "../../../reports/analysis/metrics/metrics.ts";
 import {

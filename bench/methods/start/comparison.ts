@@ -37,7 +37,7 @@ export interface ComparisonOutcome extends Pick<ResultInputs, "rows" | "config">
   readonly choices: Choices;
   readonly failed: ResultInputs["skipped"];
   /** The choices and rows under the plain names of their workloads. */
-  readonly answer: { readonly name: string; readonly choices: Choices; readonly rows: Row[] };
+  readonly answer: { readonly choices: Choices; readonly rows: Row[] };
 }
 
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
@@ -45,8 +45,10 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
   readonly seconds: number;
 }
 
+/** A slow machine does not make a newcomer wait for a fourth round. */
+export const START_ROUNDS_MIN = 3;
 /** The first rounds measure for this part of the time. Later ones have fewer engines. */
-const ROUND_FRACTION = 0.132;
+const ROUND_FRACTION = 0.1;
 const WORKLOAD_SECONDS = { min: 0.05, max: 1.5 };
 /** The rate of a workload that writes much rises and falls with each flush and compaction. */
 const WRITING = { fractionMin: 0.25, factor: 4 };
@@ -88,7 +90,7 @@ export async function compareEngines(
       if (name === "") return row;
       return { ...row, benchmark: qualify(row.benchmark), plainBenchmark: row.benchmark, factors };
     }),
-    answer: { name, choices, rows },
+    answer: { choices, rows },
     config: describeConfig(settings, rows),
     choices: Object.fromEntries(
       Object.entries(choices).map(([workload, choice]) => [qualify(workload), choice]),
@@ -109,7 +111,7 @@ async function measureEngines(
   const { signal, warn } = options.session;
   const asked = workloads.map((workload) => ({ workload }));
   // The beaten engines have only the trials of the first look too.
-  const race = { asked, seconds, signal, warn, trialsMin: FIRST_LOOK };
+  const race = { asked, seconds, signal, warn, trialsMin: FIRST_LOOK, roundsMin: START_ROUNDS_MIN };
   const { looks, trialSeconds } = await raceEngines(run, race);
   const { records } = run;
   // `starts` lists an engine's trials; a recommendation requires at least two.

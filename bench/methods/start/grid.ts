@@ -1,4 +1,4 @@
-// The first part of `start`: our engines at each consistency level, on node processes. It is the
+// The second part of `start`: our engines at each consistency level, on node processes. It is the
 // first workload of the preset `levels`, with a limit on time instead of one on operations, so that
 // a slow machine does not make a newcomer wait.
 
@@ -19,7 +19,7 @@ import { measureSweep } from "../quorum/sweep.ts";
 
 /** The times of a `start` of the default length. A longer one does not lengthen them. */
 const LEVEL_SECONDS = 2;
-const WARMUP_SECONDS = 4;
+const WARMUP_SECONDS = 3;
 /** This leaves the three rounds that a comparison needs. */
 const SCALE_MIN = 0.08;
 

@@ -1,10 +1,9 @@
-// The method of `npm start`, which takes about three minutes.
+// The method of `npm start`, which takes about a minute and a half.
 //
-//  1. Our engines are measured at each consistency level, on node processes (grid.ts).
-//  2. The engines of the `first-look` preset are measured side by side (choose/race/trials.ts), on
-//     data larger than their caches. In each trial, an engine runs YCSB's core workloads one after
-//     the other, and each workload gets a recommendation.
-//  3. Every combination of R and W is measured on a simulated cluster, in virtual time.
+//  1. Our engines are measured alone (choose/race/trials.ts), on data larger than their caches. In
+//     each trial, an engine runs the workloads one after the other, and each gets a verdict.
+//  2. They are measured at each consistency level, on node processes (grid.ts).
+//  3. On request, every combination of R and W is measured on a simulated cluster.
 
 import path from "node:path";
 import { isUnbuiltDriver } from "../../../engines/registry.ts";
@@ -13,7 +12,7 @@ import { hasRounds } from "../../../reports/analysis/quorum/rounds.ts";
 import { formatRoughly } from "../../../reports/format.ts";
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { makeResult } from "../../measure/result.ts";
+import { makeResult, type ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { EXPERIMENT_PROTOCOL } from "../../plan/protocol.ts";
@@ -25,7 +24,6 @@ import type { Scheduler } from "../../run/scheduler.ts";
 import { checkColdCacheSupport } from "../../run/stores/cold.ts";
 import { estimateLoadMs, estimateTrialMs } from "../../run/time/estimate.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { preferDrivers } from "../../spec/default-engines.ts";
 import { withEngineGroups } from "../../spec/engine-groups.ts";
 import { parseVariants, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
@@ -48,21 +46,28 @@ import {
   type ComparisonOutcome,
   chooseTrialTiming,
   compareEngines,
+  START_ROUNDS_MIN,
 } from "./comparison.ts";
 import { measureGrid, planGrid } from "./grid.ts";
-import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
+import {
+  type PresetComparison,
+  planSweep,
+  readComparison,
+  readPreset,
+  START_ENGINES,
+} from "./preset.ts";
 import { START_FIELDS, type StartSpec } from "./spec.ts";
 
 export interface StartOptions {
   /** The output folder, which also holds the temporary data during the run. */
   readonly out: string;
-  /** Receives a result with only the grid of engines and levels, as soon as that is measured. */
+  /** Receives each comparison of the engines as a result of its own, as soon as it is measured. */
+  readonly onEngines: (result: Result, name: string) => void;
+  /** Likewise for the grid of engines and levels. */
   readonly onGrid: (result: Result) => void;
 }
 
 export interface StartDetails {
-  /** One for each combination of the listed settings; its name is empty if it is the only one. */
-  readonly answers: readonly ComparisonOutcome["answer"][];
   /** The planned runs for the quorums, and their rows by the index of the run. */
   readonly sweep: Pick<SweepOutcome, "rows"> & { readonly runs: readonly PlannedRun[] };
 }
@@ -78,8 +83,7 @@ export async function prepareStart(
   const experiment = await readPreset(costs);
   const seconds = parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 86_400 });
   const preset = readComparison(experiment, seconds);
-  const names =
-    spec.engines === undefined ? preferDrivers(preset.engines) : readEngines(spec.engines);
+  const names = spec.engines === undefined ? START_ENGINES : readEngines(spec.engines);
   const quorumOperations = readQuorumOperations(spec);
   checkFolder("--out", options.out);
   const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((variant) => {
@@ -91,7 +95,8 @@ export async function prepareStart(
   if (runs[0]!.cold) checkColdCacheSupport(dataParent);
   warnAboutLeftovers(session, path.dirname(dataParent));
   const protocol = { ...EXPERIMENT_PROTOCOL, seeds: findSeedRule(session, "per-run") };
-  const sweep = await planSweep(experiment, quorumOperations, dataParent, protocol);
+  const hasSweep = quorumOperations === undefined ? spec.costs !== undefined : quorumOperations > 0;
+  const sweep = hasSweep ? await planSweep(experiment, quorumOperations, dataParent, protocol) : [];
   const grid =
     quorumOperations === 0 || repeatsResultWithoutGrid(session) ? [] : await planGrid(seconds);
   const validator = new SettingsValidator(dataParent);
@@ -117,9 +122,9 @@ export async function prepareStart(
   // The preset may change in later releases, so the result records the values taken from it.
   const derived = {
     engines: names,
-    costs,
     clients: String(runWithMostCores.load.clients),
-    "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
+    ...(hasSweep && { "quorum-operations": String(sweep[0]!.workload.operations) }),
+    ...((hasSweep || quorumOperations === 0) && { costs }),
   };
   const protocols = listProtocols(comparisons.map(({ settings }) => settings));
   if (sweep.length > 0) protocols.push(protocol);
@@ -190,15 +195,16 @@ async function describePlan(
     const warmupSeconds = workloads.length * shape.warmupSeconds;
     const trialMs = estimateTrialMs({ warmupSeconds, seconds: parts * shape.seconds });
     const loadMs = estimateLoadMs(workloads[0]!);
-    return engines.length * loadMs + estimateRoundsMs(seconds, engines.length * trialMs);
+    const roundsMs = estimateRoundsMs(seconds, engines.length * trialMs, START_ROUNDS_MIN);
+    return engines.length * loadMs + roundsMs;
   });
   const { workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
   const clusters = requestTrials({ runs: grid }).flatMap(({ estimated }) => estimated);
   const estimatedMs = enginesMs + (await scheduler.estimateMs([...clusters, ...sweep]));
   const parts = [
-    ...(grid.length > 0 ? ["the consistency levels"] : []),
     "the engines",
+    ...(grid.length > 0 ? ["the consistency levels"] : []),
     ...(sweep.length > 0 ? ["the quorums"] : []),
   ];
   const gridEngines = clusters.map(({ engine }) => engine).join(", ");
@@ -206,16 +212,14 @@ async function describePlan(
     estimatedMs,
     summary: [`about ${formatRoughly(estimatedMs)} in total for ${parts.join(", then ")}`],
     details: [
-      ...(grid.length > 0 ? [`levels: ${grid.length} settings on nodes of ${gridEngines}`] : []),
       `engines: ${listNames(engines).join(", ")}`,
       `workloads: ${listNames(workloads).toSorted().join(", ")}`,
       ...(comparisons.length > 1 ? [`comparisons: ${listNames(comparisons).join("; ")}`] : []),
-      `quorums: ${sweep.length} runs in virtual time`,
+      ...(grid.length > 0 ? [`levels: ${grid.length} settings on nodes of ${gridEngines}`] : []),
+      ...(sweep.length > 0 ? [`quorums: ${sweep.length} runs in virtual time`] : []),
     ],
   };
 }
-
-const TITLE_WITH_GRID = "Consistency levels on nodes, and YCSB A to F on every engine present";
 
 async function measurePlan(
   { experiment, grid, comparisons, sweep, seconds, skipped, dataParent, protocols }: Plan,
@@ -224,23 +228,25 @@ async function measurePlan(
   scheduler: Scheduler,
 ): Promise<Measurement<StartDetails>> {
   const { signal } = session;
-  const title = grid.length > 0 ? TITLE_WITH_GRID : experiment.title!;
+  const title = `Engines under YCSB A, C and E${grid.length > 0 ? ", and consistency levels" : ""}`;
   const identity = { kind: "engines", title, seed: experiment.seed } as const;
-  const levels = await measureGrid(grid, scheduler, session, dataParent);
-  if (levels.rows.length > 0) {
-    const environment = scheduler.environment!;
+  const toResult = (part: Pick<ResultInputs, "rows" | "choices">) => {
     const rest = { argv: ["start"], config: {}, skipped: [], startedAtMs: 0, partial: true };
-    options.onGrid(makeResult({ ...identity, ...rest, environment, rows: levels.rows }));
-  }
+    return makeResult({ ...identity, ...rest, ...part, environment: scheduler.environment! });
+  };
   const outcomes: ComparisonOutcome[] = [];
   for (const comparison of comparisons) {
     if (signal.aborted) break;
     if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
     using dataDir = new DataDir(dataParent);
-    outcomes.push(
-      await compareEngines(comparison, { session, scheduler, seconds, dir: dataDir.path }),
-    );
+    const dir = dataDir.path;
+    const outcome = await compareEngines(comparison, { session, scheduler, seconds, dir });
+    outcomes.push(outcome);
+    if (Object.keys(outcome.choices).length > 0)
+      options.onEngines(toResult(outcome.answer), comparison.name);
   }
+  const levels = await measureGrid(signal.aborted ? [] : grid, scheduler, session, dataParent);
+  if (levels.rows.length > 0) options.onGrid(toResult({ rows: levels.rows }));
   const stage = { dataParent, stage: "quorums" };
   const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session, stage);
   const rows = outcomes.flatMap((outcome) => outcome.rows);
@@ -258,9 +264,6 @@ async function measurePlan(
     failure: hasAllFailed
       ? new Error(`no engine could run: ${failed[0]!.reason}`)
       : quorums.failure,
-    details: {
-      answers: outcomes.map(({ answer }) => answer),
-      sweep: { runs: sweep, rows: quorums.rows },
-    },
+    details: { sweep: { runs: sweep, rows: quorums.rows } },
   };
 }

@@ -1,4 +1,4 @@
-// Reads the `first-look` preset, which defines the engines, workloads and quorums of `start`.
+// What `start` measures. The sizes and the simulated quorums are those of the `first-look` preset.
 
 import type { Protocol } from "../../../reports/model/protocol.ts";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
@@ -18,53 +18,38 @@ export function readPreset(costs?: string): Promise<Experiment> {
   return readExperiment(FILE, { costs });
 }
 
+export const START_ENGINES = ["hashlog", "lsm", "memory"];
+
+/**
+ * Gets, scans and writes. A trial runs them in this order on one store, so that the reads find the
+ * same data in every engine.
+ */
+const WORKLOADS = ["workloadc", "workloade", "workloada"];
+
 export interface PresetComparison {
-  readonly engines: readonly string[];
   readonly run: Pick<TrialSettings, "workloads" | "durability" | "cacheBytes" | "seed">;
   readonly clients: number;
 }
 
-/** Size of the data, as a multiple of the caches. */
-const DATA_PER_CACHE = 2;
+/** With less data, the engines would differ only in their caches. */
+const DATA_PER_CACHE = 3;
 
 /**
  * The maximum number of records to load per second of the time budget, so that loading takes only a
  * small part of a short run.
  */
-const RECORDS_PER_SECOND = 1000;
+const RECORDS_PER_SECOND = 2500;
 
-/** Only the engine and the workload differ between the runs of the part "engines". */
+/** Takes the sizes, the durability and the clients from the part "engines". */
 export function readComparison(experiment: Experiment, seconds: number): PresetComparison {
   const { settings } = findPart(experiment, "engines");
-  const runs = listCombinations({ value: "engine", paths: [] }, settings).map(({ value }) => {
-    return makeRun(value, undefined);
-  });
-  const first = runs[0]!;
-  const { durability, clients, cacheBytes } = first;
-  const { valueBytes } = first.workload;
-  const targetRecords = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);
+  const [first] = listCombinations({ value: "engine", paths: [] }, settings);
+  const { durability, clients, cacheBytes, workload } = makeRun(first!.value, undefined);
+  const { valueBytes } = workload;
+  const targetRecords = Math.round((DATA_PER_CACHE * cacheBytes) / valueBytes / 1000) * 1000;
   const records = Math.min(targetRecords, Math.ceil(seconds * RECORDS_PER_SECOND));
-  const names = [...new Set(runs.map(({ workload }) => workload.name))];
-  return {
-    engines: [...new Set(runs.map(({ engine }) => engine))],
-    clients,
-    run: {
-      workloads: sortByWrites(names).map((name) => ({
-        name,
-        records,
-        valueBytes,
-        properties: {},
-      })),
-      durability,
-      cacheBytes,
-      seed: experiment.seed,
-    },
-  };
-}
-
-/** Those that write least come first, so that they find the same store in every engine. */
-function sortByWrites(workloads: readonly string[]): string[] {
-  return workloads.toSorted((a, b) => getWriteFraction(a) - getWriteFraction(b));
+  const workloads = WORKLOADS.map((name) => ({ name, records, valueBytes, properties: {} }));
+  return { clients, run: { workloads, durability, cacheBytes, seed: experiment.seed } };
 }
 
 export function getWriteFraction(workload: string): number {
@@ -76,7 +61,7 @@ export function getWriteFraction(workload: string): number {
 /**
  * Plans a run in virtual time for every R and W.
  *
- * @param operations the operations per run; 0 plans no runs, and undefined uses the preset's number
+ * @param operations the operations per run; undefined uses the preset's number
  * @param dataParent the folder in which engines are opened once to detect their capabilities
  */
 export async function planSweep(
@@ -85,7 +70,6 @@ export async function planSweep(
   dataParent: string,
   protocol: Protocol,
 ): Promise<readonly ExperimentRun[]> {
-  if (operations === 0) return [];
   const part = findPart(experiment, "quorums");
   const workload = part.settings.workload.map((settings) => {
     return operations === undefined ? settings : { ...settings, operations: [operations] };

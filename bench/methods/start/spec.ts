@@ -12,16 +12,16 @@ export const START_FIELDS = new SpecFields(
   [
     {
       flag: "--engines <name,...>",
-      text: "engines to compare alone (default: the preset first-look, with built drivers)",
+      text: "engines to compare alone (default: hashlog, lsm and memory)",
     },
     {
       flag: "--seconds <n>",
-      text: "approximate time for all six workloads on all engines, without loading",
+      text: "approximate time for YCSB A, C and E on all engines, without loading",
       default: String(START_SECONDS),
     },
     {
       flag: "--quorum-operations <n>",
-      text: "operations for each R and W; 0 skips all clusters (default: as in the preset)",
+      text: "also simulate each R and W, with this many operations; 0 skips all clusters",
     },
     WITH_CODE,
   ],
@@ -33,7 +33,7 @@ export const START_FIELDS = new SpecFields(
     load: LIST,
     memory: LIST,
     "workload.compressionRatio": { defaultDescription: "YCSB's random bytes" },
-    "load.clients": { defaultDescription: "as in the preset" },
+    "load.clients": { defaultDescription: "1" },
   },
 );
 

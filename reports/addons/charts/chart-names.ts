@@ -25,7 +25,7 @@ export function nameCharts(specs: readonly ChartSpec[], result: Result): string[
 }
 
 function describeChart(spec: ChartSpec): string {
-  if (spec.kind !== "sweep") return spec.title;
+  if (spec.kind !== "sweep" || spec.choices.length === 0) return spec.title;
   const { options, initial } = spec.choices[0]!;
   const setting = `by ${spec.x}`;
   const hasSetting = spec.title.toLowerCase().includes(setting.toLowerCase());

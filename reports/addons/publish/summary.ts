@@ -28,7 +28,8 @@ import {
 } from "../../analysis/groups.ts";
 import { findMeasuredBy } from "../../analysis/measured-by.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
-import { type Metric, P99, readMedian } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { P99, readMedian } from "../../analysis/metrics/metrics.ts";
 import { listWorkloadModules } from "../../analysis/metrics/steps.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { fingerprintRows } from "../../analysis/provenance.ts";

@@ -12,7 +12,8 @@ import {
   nameCustomMetric,
   TIME,
 } from "../../analysis/metrics/external-metrics.ts";
-import { type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
 import { isRecord } from "../../model/digest.ts";
 import { createJsonReader, type JsonRun, type Refuse } from "./json-documents.ts";
 import type { Reader } from "./reader.ts";

@@ -2,7 +2,8 @@
 // of the output and marks no value, because nothing shows that two benchmarks did the same work.
 
 import { TIME } from "../../analysis/metrics/external-metrics.ts";
-import { formatMetric, type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { formatMetric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
 import { ABSENT, formatCountWithNoun, formatPercent } from "../../format.ts";
 import type { BarChart } from "../../page/chart-spec.ts";
 import { renderChart } from "../../page/charts/chart-markup.ts";

@@ -3,7 +3,8 @@
 
 import { computeSpread, type Spread } from "../../analysis/groups.ts";
 import { findAnyMetric, TIME } from "../../analysis/metrics/external-metrics.ts";
-import { METRICS, type Metric } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { METRICS } from "../../analysis/metrics/metrics.ts";
 import type { ExternalOutput } from "./formats.ts";
 import type { ExternalRun } from "./reader.ts";
 

@@ -5,13 +5,13 @@ import type { Choice, ChoiceRow } from "../../model/choice.ts";
 import type { Row } from "../../model/result.ts";
 import { mapsItsData } from "../metrics/costs.ts";
 import { findDriverShare } from "../metrics/driver-share.ts";
+import type { Metric } from "../metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   ENGINE_MEMORY,
   findMetric,
   formatMetric,
   MAPPED_FILES,
-  type Metric,
   OPS_PER_SEC,
   P99,
   readMedian,

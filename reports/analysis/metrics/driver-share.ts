@@ -1,7 +1,8 @@
 // Decides whether a table shows, beside a value, how much of it is the overhead of a driver.
 
 import type { Row } from "../../model/result.ts";
-import { hasWrites, type Metric, readMedian } from "./metrics.ts";
+import type { Metric } from "./metric.ts";
+import { hasWrites, readMedian } from "./metrics.ts";
 import { readOverheadShare } from "./overhead.ts";
 
 /** Beyond this share, a reader must not take the value for the speed of the engine. */

@@ -1,7 +1,8 @@
 // The part of the table of metrics that only other benchmark tools report. Their output has no
 // rows, so these metrics read nothing from one.
 
-import { findMetric, type Metric } from "./metrics.ts";
+import type { Metric } from "./metric.ts";
+import { findMetric } from "./metrics.ts";
 
 function define(definition: Omit<Metric, "aliases" | "read">, ...aliases: string[]): Metric {
   return { ...definition, aliases, read: () => undefined };

@@ -12,12 +12,12 @@ import {
 import type { Row } from "../../model/result.ts";
 import { sum } from "../../sum.ts";
 import { computeSpread } from "../groups.ts";
-import type { Direction } from "../statistics/compare.ts";
 import type { Samples } from "../statistics/noise.ts";
 import { countRowCalls, getKeysPerCall } from "./calls.ts";
-import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
+import { COMPUTATIONS } from "./computed.ts";
 import { computeCostMetrics, computeEngineCpuNs } from "./costs.ts";
 import { readScaledSize, readSpaceAmplification } from "./disk-size.ts";
+import { ENGINE_METRICS } from "./engine-metrics.ts";
 import { readFalseReads, readStat, readTableAmplification } from "./engine-stats.ts";
 import { hasLowerBounds } from "./held-up.ts";
 import { computeFloor } from "./late-generator.ts";
@@ -29,6 +29,7 @@ import {
   isAllFailed,
   mergeEncoded,
 } from "./latencies.ts";
+import { define, type Metric, type MetricUnit } from "./metric.ts";
 import { getModelError } from "./model-error.ts";
 import { readOverheadFactor } from "./overhead.ts";
 import { countStepErrors, countStepWrites, findStep, listStepNames } from "./steps.ts";
@@ -38,59 +39,6 @@ import {
   countLostWrites,
   countSiblingReads,
 } from "./write-outcomes.ts";
-
-/** A `count` is a whole number, and a `number` may have a fraction. */
-export type MetricUnit =
-  "ops/s" | "ns" | "bytes" | "bytes/s" | "times" | "count" | "number" | ComputedUnit;
-
-/** A number of events among a number of operations. */
-export interface EventCount {
-  readonly count: number;
-  readonly total: number;
-}
-
-export interface Metric {
-  readonly name: string;
-  readonly aliases: readonly string[];
-  /** The name in charts and tables. */
-  readonly title: string;
-  /** A `share` is a fraction from 0 to 1. */
-  readonly unit: MetricUnit;
-  /** Absent for an engine's own statistics, whose meaning is unknown. */
-  readonly better?: Direction;
-  /**
-   * Determines which problems of a row invalidate the metric (validity.ts). An `outcome` measures
-   * correctness or availability.
-   */
-  readonly kind: "rate" | "latency" | "cost" | "outcome";
-  /** Returns undefined if the row does not have the metric. */
-  read(row: Row): number | undefined;
-  /** Present if the metric counts events among operations. */
-  count?(row: Row): EventCount | undefined;
-  /**
-   * Whether a single run violates an upper limit, because the metric is the maximum of a run or a
-   * number of failures. A median would hide that run.
-   */
-  readonly limitsEachRun?: true;
-  /** For a percentile: with fewer latencies it is merely the slowest, and is usually too low. */
-  readonly samplesMin?: number;
-  /** Returns the number of latencies that `samplesMin` applies to. */
-  countSamples?(row: Row): number;
-  /** Returns the value that a model predicts, independently of the measurement. */
-  predict?(row: Row): number | undefined;
-  /**
-   * For a metric that is calculated from a model instead of measured, the name of that computation.
-   * Rows store such values in `figures`.
-   */
-  readonly computedBy?: string;
-  /** Whether the value is misleading while there is a compaction backlog. */
-  readonly needsCompacted?: true;
-  /**
-   * For a metric of one step of a workload file: the step, and how often it must have succeeded in
-   * a run for the value to be usable.
-   */
-  readonly step?: { readonly name: string; readonly samplesMin: number };
-}
 
 const READS = ["READ", "SCAN"];
 const WRITES = ["UPDATE", "INSERT", "DELETE", "READ-MODIFY-WRITE"];
@@ -103,15 +51,6 @@ export function hasWrites(row: Row): boolean {
   const { perOperation, settled } = row;
   const wrote = perOperation.some((entry) => WRITES.includes(entry.operation) && entry.count > 0);
   return wrote || countStepWrites(row) > 0 || settled !== undefined;
-}
-
-type Definition = Omit<Metric, "aliases" | "kind"> & Partial<Metric>;
-
-/** Defines a metric. By default it is a cost, for which lower is better. */
-function define(definition: Definition): Metric {
-  const { name, read } = definition;
-  const readCurrent = (row: Row) => (row.formerMetrics?.includes(name) ? undefined : read(row));
-  return { aliases: [], kind: "cost", better: "lower", ...definition, read: readCurrent };
 }
 
 /**
@@ -311,11 +250,13 @@ export const FALSE_READS = define({
   predict: ({ model }) => model?.falseReads,
 });
 
-const WRITE_AMPLIFICATION = define({
+export const WRITE_AMPLIFICATION = define({
   name: "writeAmplification",
   title: "Write amplification",
   unit: "times",
   read: (row) => readStat(row, "writeAmplification"),
+  // A large merge or snapshot falls into only some of the runs, and a median would miss it.
+  weigh: (row) => readStat(row, "userBytesWritten"),
   needsCompacted: true,
 });
 
@@ -348,6 +289,7 @@ const STORAGE = [
   DISK_BYTES,
   FALSE_READS,
   PEAK_DISK_BYTES,
+  ...ENGINE_METRICS,
 ];
 
 export const STALE_READS = define({

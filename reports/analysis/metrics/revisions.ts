@@ -11,7 +11,8 @@
 
 import type { Row } from "../../model/result.ts";
 import { getConditionsKey } from "../../stored/conditions.ts";
-import { findMetric, METRICS, type Metric, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "./metrics.ts";
+import type { Metric } from "./metric.ts";
+import { findMetric, METRICS, OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "./metrics.ts";
 
 export const COSTS_REVISION = 3;
 

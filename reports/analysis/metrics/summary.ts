@@ -3,10 +3,10 @@
 import type { Row } from "../../model/result.ts";
 import { sum } from "../../sum.ts";
 import { computeSpread, type Spread } from "../groups.ts";
-import type { Metric } from "./metrics.ts";
+import type { Metric } from "./metric.ts";
 
 /** A column that is not in the table of metrics needs only `read`. */
-export type ShownMetric = Pick<Metric, "read" | "count"> & Partial<Pick<Metric, "unit">>;
+export type ShownMetric = Pick<Metric, "read" | "count" | "weigh"> & Partial<Pick<Metric, "unit">>;
 
 /**
  * Returns the median and the range of the runs. For a share of events, such as stale reads, the
@@ -14,9 +14,18 @@ export type ShownMetric = Pick<Metric, "read" | "count"> & Partial<Pick<Metric, 
  */
 export function summarizeMetric(rows: readonly Row[], metric: ShownMetric): Spread | undefined {
   const spread = computeSpread(rows.map(metric.read));
+  const mean = computeWeightedMean(rows, metric);
+  if (spread !== undefined && mean !== undefined) return { ...spread, median: mean };
   if (spread === undefined || metric.unit !== "share" || metric.count === undefined) return spread;
   const counts = rows.flatMap((row) => metric.count!(row) ?? []);
   return { ...spread, median: sum(counts, (it) => it.count) / sum(counts, (it) => it.total) };
+}
+
+/** Returns undefined unless all runs with a value have a weight, which published ones lack. */
+function computeWeightedMean(rows: readonly Row[], { read, weigh }: ShownMetric) {
+  const measured = rows.filter((row) => read(row) !== undefined);
+  if (weigh === undefined || measured.length < 2 || !measured.every(weigh)) return undefined;
+  return sum(measured, (row) => read(row)! * weigh(row)!) / sum(measured, (row) => weigh(row)!);
 }
 
 /** Returns undefined if no run has the metric. */

@@ -4,7 +4,8 @@
 import type { Row } from "../../model/result.ts";
 import { splitByCentre } from "../metrics/centres.ts";
 import { READ_MODIFY_WRITE } from "../metrics/latencies.ts";
-import { findMetric, type Metric } from "../metrics/metrics.ts";
+import type { Metric } from "../metrics/metric.ts";
+import { findMetric } from "../metrics/metrics.ts";
 import { hasSteps } from "../metrics/steps.ts";
 import { DEFAULT_MARGIN } from "../statistics/compare.ts";
 import { findDominantLatency, QUORUM_WRITE_OPERATIONS } from "./quorums.ts";

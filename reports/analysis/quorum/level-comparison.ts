@@ -6,7 +6,7 @@
 //     is the geometric mean over the levels that all lines have.
 
 import type { ComparisonSet, Group } from "../groups.ts";
-import type { Metric } from "../metrics/metrics.ts";
+import type { Metric } from "../metrics/metric.ts";
 import { isOverloaded } from "../overload.ts";
 import type { Comparison } from "../statistics/compare.ts";
 import type { Samples } from "../statistics/noise.ts";
@@ -45,6 +45,24 @@ export function compareLevels({ cells }: Line): (a: string, b: string) => Compar
   };
 }
 
+/**
+ * Compares two levels by their geometric mean over the lines, which is more precise than any one
+ * line. Returns undefined unless all lines have usable values of both, and enough runs.
+ */
+export function compareLevelMeans(lines: readonly Line[], a: string, b: string) {
+  const levels = [...lines[0]!.cells.keys()].filter((level) => {
+    return lines.every(({ cells }) => cells.has(level) && !findLatencyExclusion(cells.get(level)!));
+  });
+  if (!levels.includes(a) || !levels.includes(b)) return undefined;
+  const byLine = lines.map(({ cells }) => {
+    const entries = levels.map((level) => cells.get(level)!.rows);
+    return readComparedSamples(entries, MEDIAN_LATENCY);
+  });
+  const samples = levels.map((level, i) => [level, combine(byLine.map((all) => all[i]!))] as const);
+  if (samples.some(([, { size }]) => size < RANKING_RUNS_MIN)) return undefined;
+  return rank(new Map(samples), { better: "lower" }).compare(a, b);
+}
+
 /** Returns undefined if the lines have no usable level in common, or too few runs. */
 export function rankLines<Entry extends Line>(
   set: ComparisonSet,
@@ -66,7 +84,7 @@ export function rankLines<Entry extends Line>(
   return { ...rank(new Map(samples), { better: metric.better!, errorRate }), metric };
 }
 
-/** The levels of a line have the same allowances, except that the generator's lateness varies. */
+/** The combined samples have the same allowances, except that the generator's lateness varies. */
 function combine(all: readonly Samples[]): Samples {
   const keys = [...all[0]!.keys()].filter((key) => all.every((samples) => samples.has(key)));
   const means = keys.map((key) => [key, geometricMean(all.map((it) => it.get(key)!))] as const);

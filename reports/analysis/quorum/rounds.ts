@@ -7,7 +7,8 @@
 
 import type { Row } from "../../model/result.ts";
 import type { RoundSlice } from "../../model/row/rounds.ts";
-import { type Metric, OPS_PER_SEC, readSamples } from "../metrics/metrics.ts";
+import type { Metric } from "../metrics/metric.ts";
+import { OPS_PER_SEC, readSamples } from "../metrics/metrics.ts";
 import { type Samples, STORE_DEVIATION } from "../statistics/noise.ts";
 import { MEDIAN_LATENCY } from "./latency.ts";
 

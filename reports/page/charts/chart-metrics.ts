@@ -1,7 +1,7 @@
 // Adapts metrics to charts, which have fewer units and show fractions as percentages.
 
 import type { Spread } from "../../analysis/groups.ts";
-import type { Metric, MetricUnit } from "../../analysis/metrics/metrics.ts";
+import type { Metric, MetricUnit } from "../../analysis/metrics/metric.ts";
 import { summarizeMetric } from "../../analysis/metrics/summary.ts";
 import type { Row } from "../../model/result.ts";
 import { showsMetric } from "../../text/quorum/simulated-values.ts";

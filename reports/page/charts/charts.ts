@@ -11,7 +11,7 @@ import {
   listHistogramOperations,
   mergeOperationHistograms,
 } from "../../analysis/metrics/latencies.ts";
-import type { Metric } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { includesCompactions } from "../../analysis/unreclaimed.ts";
 import { chooseRankingMetric } from "../../analysis/verdict.ts";

@@ -1,7 +1,8 @@
 // The note shown below a store's name in a table when some of the store's values are unusable.
 
 import type { Group } from "../../analysis/groups.ts";
-import { METRICS, type Metric } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { METRICS } from "../../analysis/metrics/metrics.ts";
 import { summarizeProblems } from "../../analysis/problems.ts";
 import { listFixes } from "../../text/advice.ts";
 import { listShownMetrics } from "../../text/quorum/simulated-values.ts";

@@ -19,10 +19,10 @@ import {
   type Subject,
 } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   findMetric,
-  type Metric,
   OPS_PER_SEC,
   P99,
   readMedian,

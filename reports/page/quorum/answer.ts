@@ -66,7 +66,10 @@ export function renderQuorumAnswer(
     only?.answer !== undefined
       ? { sentence: only.answer.text, tiles }
       : levels !== undefined
-        ? { sentence: [...levels.sentences, ...levels.notes].join(" "), tiles: [] }
+        ? {
+            sentence: [...levels.sentences, ...levels.notes, ...levels.advice].join(" "),
+            tiles: [],
+          }
         : isAboutQuorums
           ? summarizeRanking(candidates)
           : undefined;
@@ -83,11 +86,11 @@ export function renderQuorumAnswer(
 
 /** Renders the first screen of a report that has a grid, and also other stores or questions. */
 export function renderLevelAnswer(
-  { sentences: [first, ...rest], notes }: LevelAnswer,
+  { sentences: [first, ...rest], notes, advice }: LevelAnswer,
   grid: Markup | undefined,
   alerts: Markup | undefined,
 ): Markup {
-  const beside = html`${renderDetail([...rest, ...notes].join(" "))}${alerts}`;
+  const beside = html`${renderDetail([...rest, ...notes, ...advice].join(" "))}${alerts}`;
   return html`<div class="verdict" id="levels">${renderHeadline(first!, [], beside)}${grid}</div>`;
 }
 

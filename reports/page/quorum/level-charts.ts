@@ -1,7 +1,9 @@
 // The charts of a grid of engines and consistency levels. Each cell is a bar.
 
+import { assignSlots } from "../../analysis/colour-slots.ts";
 import { computeSpread, type Group } from "../../analysis/groups.ts";
-import { type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { computeWeightedLatencyNs, MEDIAN_LATENCY } from "../../analysis/quorum/latency.ts";
 import type { CheckedSetting } from "../../model/quorum-advice.ts";
@@ -41,9 +43,10 @@ export function createLevelCharts(grid: LevelGrid, index: number, find: FindChec
   return [latency, rate].filter(({ bars }) => bars.length > 0);
 }
 
-/** Each cell is a subject with a colour of its own, so a line takes that of its position. */
+/** Each cell is a subject with a colour of its own, so a line takes that of its engine. */
 function listBars({ levels, lines }: LevelGrid, metric: Metric, find: FindChecked): Bar[] {
-  return lines.flatMap(({ label, conditions, cells }, slot) => {
+  const slots = assignSlots(lines.map(({ label }) => label));
+  return lines.flatMap(({ label, conditions, cells }, i) => {
     return levels.flatMap((level): Bar[] => {
       const group = cells.get(level);
       const spread = group && computeSpread(group.rows.map(metric.read));
@@ -60,7 +63,7 @@ function listBars({ levels, lines }: LevelGrid, metric: Metric, find: FindChecke
       const parts = [`${label} ${level}`, conditions, client && `with ${client.name}`];
       const bar = {
         label: parts.filter(Boolean).join(" · "),
-        slot,
+        slot: slots[i]!,
         value,
         low,
         high,

@@ -20,6 +20,7 @@ import { describeOperationMix, labelWorkload } from "../../text/names/workload-n
 import {
   describeGridEngines,
   describeGridRuns,
+  formatStaleCount,
   type LevelGrid,
   listGridGroups,
   listRequestKinds,
@@ -207,7 +208,8 @@ function formatStaleReads(rows: readonly Row[], candidate: QuorumCandidate | und
     predicted: `${worst} predicted`,
   }[source];
   const remark = note && html` <small>(${note})</small>`;
-  return html`<b>${formatMetric("share", share)}</b> stale${remark}`;
+  const value = share === 0 ? formatStaleCount(rows) : formatMetric("share", share);
+  return html`<b>${value}</b> stale${remark}`;
 }
 
 function formatLosses(rows: readonly Row[], noun: string, metric: ShownMetric): Markup[] {

@@ -3,7 +3,8 @@
 
 import { type AgeingStudy, PHASE_NAMES } from "../../analysis/ageing.ts";
 import { computeSpread } from "../../analysis/groups.ts";
-import { DISK_BYTES, ENGINE_MEMORY, type Metric } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { DISK_BYTES, ENGINE_MEMORY } from "../../analysis/metrics/metrics.ts";
 import { findGroupProblem } from "../../analysis/problems.ts";
 import { composeAgeingAnswer, MEASURES_TITLE } from "../../text/ageing/answer.ts";
 import { buildAgeingTable } from "../../text/ageing/table.ts";

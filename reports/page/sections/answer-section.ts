@@ -91,7 +91,9 @@ ${renderList(reasons, "reasons")}`;
   }
   const [first = "", ...rest] = sentences;
   const beside = html`${renderDetail(rest.join(" "))}${renderAlerts(notes)}`;
-  const headline = renderHeadline(first, listLeadTiles(boards), beside);
+  // `start` needs its first screen for the costs and the levels.
+  const isStart = results.length === 1 && readStartFlags(results[0]!) !== undefined;
+  const headline = renderHeadline(first, isStart ? [] : listLeadTiles(boards), beside);
   return html`<div class="verdict" id="verdict">${headline}${body}</div>`;
 }
 
@@ -136,7 +138,8 @@ function composeAnswer(results: readonly Result[], verdicts: readonly StatedVerd
     const text = describeScratchOnly(choice).join(" ");
     return text === "" ? [] : `${label}: ${text}`;
   });
-  return { sentences, details: [...risks, ...adviseOnWorkloads(results[0]!)], reasons: [], boards };
+  const advice = adviseOnWorkloads(results[0]!).join(" ");
+  return { sentences, details: [...risks, advice].filter(Boolean), reasons: [], boards };
 }
 
 /** Whether all results come from `sim`, which checks guarantees and ranks nothing. */

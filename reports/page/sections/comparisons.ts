@@ -12,11 +12,11 @@ import {
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
 import { hasLowerBounds } from "../../analysis/metrics/held-up.ts";
 import { LATE_GENERATOR } from "../../analysis/metrics/late-generator.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   formatMetric,
   listSelectableMetrics,
   listStepMetrics,
-  type Metric,
   P99,
   readSamples,
 } from "../../analysis/metrics/metrics.ts";

@@ -2,12 +2,12 @@
 
 import type { ComparisonSet, Group } from "../../analysis/groups.ts";
 import { type CostMetrics, computeCostMetrics } from "../../analysis/metrics/costs.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   ENGINE_CPU,
   ENGINE_MEMORY,
   MAPPED_FILES,
   METRICS,
-  type Metric,
   PEAK_DISK_BYTES,
   readMedian,
   TOTAL_CPU,

@@ -1,12 +1,10 @@
 // Renders the statistics that each engine reports about itself, as one collapsed table.
 
-import { type ComparisonSet, computeSpread, type Group } from "../../analysis/groups.ts";
-import {
-  computeCacheHitRate,
-  computeFalsePositiveRate,
-  toFiniteNumber,
-} from "../../analysis/metrics/engine-ratios.ts";
-import { METRICS } from "../../analysis/metrics/metrics.ts";
+import type { ComparisonSet, Group } from "../../analysis/groups.ts";
+import { CACHE_HITS } from "../../analysis/metrics/engine-metrics.ts";
+import { computeFalsePositiveRate, toFiniteNumber } from "../../analysis/metrics/engine-ratios.ts";
+import { findMetric, METRICS } from "../../analysis/metrics/metrics.ts";
+import { readShownValue, type ShownMetric } from "../../analysis/metrics/summary.ts";
 import {
   ABSENT,
   formatBytes,
@@ -22,16 +20,15 @@ import { html, type Markup, renderPanel, renderSubjectName } from "../html/marku
 import { renderProblemNote } from "../html/problem-note.ts";
 import { renderTable } from "../html/table.ts";
 
-interface EngineStatistic {
+interface EngineStatistic extends ShownMetric {
   readonly name: string;
-  readonly read: (stats: Row["stats"]) => number | undefined;
   readonly format: (value: number) => string;
 }
 
 const ENGINE_STATISTICS: readonly EngineStatistic[] = [
-  { name: "Write ampl.", read: createFieldReader("writeAmplification"), format: formatDigits },
-  { name: "Read ampl.", read: createFieldReader("readAmplification"), format: formatDigits },
-  { name: "Space ampl.", read: createFieldReader("spaceAmplification"), format: formatDigits },
+  { ...findMetric("writeAmplification")!, name: "Write ampl.", format: formatDigits },
+  { ...findMetric("readAmplification")!, name: "Read ampl.", format: formatDigits },
+  { ...findMetric("spaceAmplification")!, name: "Space ampl.", format: formatDigits },
   { name: "Files", read: createFieldReader("files"), format: formatCount },
   { name: "On disk", read: createFieldReader("diskBytes"), format: formatBytes },
   { name: "Dead bytes", read: createFieldReader("deadBytes"), format: formatBytes },
@@ -39,10 +36,14 @@ const ENGINE_STATISTICS: readonly EngineStatistic[] = [
   { name: "Syncs", read: createFieldReader("syncs"), format: formatCount },
   { name: "Writes", read: createFieldReader("writes"), format: formatCount },
   { name: "Memory-mapped writes", read: createFieldReader("mappedWrites"), format: formatCount },
-  { name: "Cache hits", read: computeCacheHitRate, format: formatSharePercent },
+  { name: "Cache hits", read: CACHE_HITS.read, format: formatSharePercent },
   { name: "Hit latency", read: createFieldReader("hitLatencyNs"), format: formatNanoseconds },
   { name: "Miss latency", read: createFieldReader("missLatencyNs"), format: formatNanoseconds },
-  { name: "Filter false pos.", read: computeFalsePositiveRate, format: formatSharePercent },
+  {
+    name: "Filter false pos.",
+    read: ({ stats }) => computeFalsePositiveRate(stats),
+    format: formatSharePercent,
+  },
   { name: "Stalls", read: createFieldReader("stalls"), format: formatCount },
   {
     name: "Stall time",
@@ -55,8 +56,8 @@ const ENGINE_STATISTICS: readonly EngineStatistic[] = [
 /** The metrics whose problems are noted next to a store's name. */
 const SHOWN_METRICS = METRICS.filter(({ kind }) => kind === "cost");
 
-function createFieldReader(name: string): (stats: Row["stats"]) => number | undefined {
-  return (stats) => toFiniteNumber(stats[name]);
+function createFieldReader(name: string): (row: Row) => number | undefined {
+  return ({ stats }) => toFiniteNumber(stats[name]);
 }
 
 /**
@@ -72,9 +73,7 @@ export function renderEngineStatistics(
   const groups = sets.flatMap((set) => set.groups);
   const rows = groups.flatMap((group) => group.rows);
   if (rows.every(({ stats }) => Object.keys(stats).length === 0)) return undefined;
-  const shown = ENGINE_STATISTICS.filter(({ read }) =>
-    rows.some((row) => read(row.stats) !== undefined),
-  );
+  const shown = ENGINE_STATISTICS.filter(({ read }) => rows.some((row) => read(row) !== undefined));
   const hasLevels = groups.some((group) => formatLevels(group) !== ABSENT);
   const buildRow = (group: Group) => [
     html`${renderSubjectName(group.subject)} ${renderProblemNote(group, SHOWN_METRICS)}`,
@@ -87,7 +86,8 @@ export function renderEngineStatistics(
   const table = renderTable({
     class: "engines",
     caption:
-      "Statistics reported by each engine at the end of a run, median over the runs. A dash " +
+      "The statistics of each engine, as the median of the runs. Write amplification is that of " +
+      "all runs together. A dash " +
       "means that the engine does not report the value.",
     head: ["Benchmark", "Store", ...shown.map(({ name }) => name), ...texts],
     rows: sets.map((set) => ({ title: set.title, rows: set.groups.map(buildRow) })),
@@ -98,8 +98,8 @@ export function renderEngineStatistics(
 }
 
 function formatStatistic(group: Group, statistic: EngineStatistic): string {
-  const found = computeSpread(group.rows.map((row) => statistic.read(row.stats)));
-  return found === undefined ? ABSENT : statistic.format(found.median);
+  const value = readShownValue(group.rows, statistic);
+  return value === undefined ? ABSENT : statistic.format(value);
 }
 
 /** Formats the files and bytes of each non-empty level in the last run: `0: 4 files, 8.00 MiB`. */

@@ -2,9 +2,9 @@
 // trees with the predictions of a cost model.
 
 import { type ComparisonSet, computeSpread, type Group } from "../../analysis/groups.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   FALSE_READS,
-  type Metric,
   SPACE_AMPLIFICATION,
   TABLE_WRITE_AMPLIFICATION,
 } from "../../analysis/metrics/metrics.ts";

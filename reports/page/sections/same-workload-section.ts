@@ -10,7 +10,8 @@ import {
   getSettledRate,
   getTotalLatencies,
 } from "../../analysis/metrics/latencies.ts";
-import { LOST_WRITES, type Metric, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { LOST_WRITES, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
 import { sumMetric } from "../../analysis/metrics/summary.ts";
 import { SPEED_METRICS } from "../../analysis/problems.ts";
 import { describeWriteLossCondition } from "../../analysis/quorum/acknowledgements.ts";

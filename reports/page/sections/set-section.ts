@@ -18,7 +18,8 @@ import {
   NOT_FOUND,
   SUCCESS_OUTCOMES,
 } from "../../analysis/metrics/latencies.ts";
-import { type Metric, OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { OPS_PER_SEC, P99 } from "../../analysis/metrics/metrics.ts";
 import { computeFoundKeyFraction, hasSteps } from "../../analysis/metrics/steps.ts";
 import { formatNameWithProblem, SPEED_METRICS } from "../../analysis/problems.ts";
 import { summarizeRankingMetric } from "../../analysis/verdict.ts";

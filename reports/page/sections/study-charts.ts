@@ -3,12 +3,8 @@
 
 import { findClaimMetric } from "../../analysis/claim-verdicts.ts";
 import type { ComparisonSet } from "../../analysis/groups.ts";
-import {
-  type Metric,
-  OPS_PER_SEC,
-  P99,
-  SETTLED_OPS_PER_SEC,
-} from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { OPS_PER_SEC, P99, SETTLED_OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
 import { formatSweepValue, type Sweep } from "../../analysis/sweeps.ts";
 import { chooseRankingMetric } from "../../analysis/verdict.ts";
 import type { EvaluatedClaim } from "../../model/claims.ts";

@@ -3,9 +3,9 @@
 
 import type { Spread, Subject } from "../../analysis/groups.ts";
 import { findDriverShare } from "../../analysis/metrics/driver-share.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   listSelectableMetrics,
-  type Metric,
   OPS_PER_SEC,
   P99,
   SETTLED_OPS_PER_SEC,

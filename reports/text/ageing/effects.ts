@@ -2,10 +2,10 @@
 // none is a verdict between stores. The limits are well above the variation between runs.
 
 import { type AgedStore, type PhaseName, readPhase } from "../../analysis/ageing.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   DISK_BYTES,
   ENGINE_MEMORY,
-  type Metric,
   OPS_PER_SEC,
   P99,
   REOPEN,

@@ -7,11 +7,11 @@ import {
   type PhaseName,
   readPhase,
 } from "../../analysis/ageing.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import {
   DISK_BYTES,
   defineLatency,
   ENGINE_MEMORY,
-  type Metric,
   P99,
   REOPEN,
 } from "../../analysis/metrics/metrics.ts";

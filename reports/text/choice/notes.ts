@@ -126,6 +126,19 @@ function describeUnsteady(choices: readonly Choice[]): string[] {
 /** Below this many bytes for an operation, hardly any read has reached the device. */
 const DEVICE_BYTES_MIN = 40;
 
+/** Returns undefined if the system does not count the reads from the device. */
+function isCached({ deviceBytesReadPerOperation: bytes }: ChoiceRow): boolean | undefined {
+  return bytes === undefined ? undefined : bytes < DEVICE_BYTES_MIN;
+}
+
+/** Says briefly where the reads were served from, as a condition of a table. */
+export function formatCaching(choices: readonly Choice[]): string[] {
+  const known = choices.flatMap(({ rows }) => rows.flatMap((row) => isCached(row) ?? []));
+  if (known.length === 0) return [];
+  if (known.every(Boolean)) return ["files in the page cache"];
+  return [known.some(Boolean) ? "some engines read from the device" : "reads from the device"];
+}
+
 /**
  * Says where the reads were served from. Data beyond the engines' caches make this a matter of
  * fairness: the page cache then holds them, and counts toward no engine's memory.
@@ -139,11 +152,7 @@ function describeCaching({ choices = {}, rows, environment }: Result): Note[] {
     const dataBytes = trial.dataBytes ?? trial.records * (trial.meanValueBytes ?? trial.valueBytes);
     const memoryBytes =
       trial.memoryBytes ?? environment.memoryLimitBytes ?? environment.memoryBytes;
-    const bytesRead = readers.map((row) => row.deviceBytesReadPerOperation);
-    const isCached = bytesRead.map((bytes) => {
-      return bytes === undefined ? dataBytes < memoryBytes : bytes < DEVICE_BYTES_MIN;
-    });
-    const cached = readers.filter((_, i) => isCached[i]);
+    const cached = readers.filter((row) => isCached(row) ?? dataBytes < memoryBytes);
     const fix = `to test data that do not, ${trial.memoryBytes ? "lower" : "set"} --memory`;
     // If the data fit in `--cache`, every engine may keep them in memory, so the page cache cannot
     // change the answer.

@@ -34,7 +34,7 @@ function planLongerRun(open: readonly (readonly [string, Choice])[], comparisons
 }
 
 /** The default of `--seconds` in `start`. */
-export const START_SECONDS = 110;
+export const START_SECONDS = 55;
 
 /** Returns the flags of a result of `start`, by their names; undefined for any other result. */
 export function readStartFlags({ experiment }: Pick<Result, "experiment">) {

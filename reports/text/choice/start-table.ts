@@ -1,5 +1,4 @@
-// Formats the end of `start`: a table of engines by workloads, one sentence, and three lines on
-// quorums. The report has the rest.
+// Formats the rates of `start`: a table of engines by workloads, and one sentence.
 
 import { findChoiceLead } from "../../analysis/choice/lead.ts";
 import { isRanked } from "../../analysis/choice/rivals.ts";
@@ -12,7 +11,7 @@ import {
   formatDigits,
 } from "../../format.ts";
 import type { Choice } from "../../model/choice.ts";
-import type { Row } from "../../model/result.ts";
+import type { Result, Row } from "../../model/result.ts";
 import { formatDriverShare } from "../driver-share-text.ts";
 import {
   formatLegend,
@@ -20,33 +19,32 @@ import {
   type Mark,
   type Table,
   type TextLine,
+  toPlainText,
   withStyle,
 } from "../layout/table.ts";
-import { formatAnswerLines, wrapText } from "../layout/wrap.ts";
+import { formatAnswerLines, formatTitle, wrapText } from "../layout/wrap.ts";
+import { describeOwnEngines, formatEngineLegend } from "../names/own-engines.ts";
 import { summarizeChoices, toMargin } from "./answer.ts";
 import { describeConfidence } from "./format-choice.ts";
+import { formatCaching } from "./notes.ts";
 import { findChoiceMedianRatio } from "./pairing.ts";
 import { formatEngineLabel } from "./sentences.ts";
 
 /** By the name of the workload. */
 type Choices = Readonly<Record<string, Choice>>;
 
+const TITLE = "Engines alone, in thousands of operations/s in YCSB";
+
 /** The letter of each workload of YCSB, and what it does. */
-const WORKLOADS: Readonly<Record<string, readonly [letter: string, ...title: string[]]>> = {
-  workloada: ["A", "50 %", "updates"],
-  workloadb: ["B", "5 %", "updates"],
-  workloadc: ["C", "only", "reads"],
-  workloadd: ["D", "5 %", "inserts"],
-  workloade: ["E", "short", "scans"],
-  workloadf: ["F", "read-", "modify"],
+const WORKLOADS: Readonly<Record<string, readonly [letter: string, title: string]>> = {
+  workloada: ["A", "50 % updates"],
+  workloadc: ["C", "only gets"],
+  workloade: ["E", "short scans"],
 };
 
-/** @param rows the trials that the choices are based on */
-export function formatComparison(
-  choices: Choices,
-  rows: readonly Row[],
-  width: number,
-): TextLine[] {
+/** @param result has the choices of one comparison, and the trials that they are based on */
+export function formatComparison(result: Result, width: number): TextLine[] {
+  const { choices = {}, rows } = result;
   const table = buildTable(choices);
   const byLetter = Object.entries(choices).map(
     ([name, each]) => [WORKLOADS[name]![0], each] as const,
@@ -61,23 +59,26 @@ export function formatComparison(
     medians.length === 0
       ? ""
       : ` The leads compare trial by trial; the medians alone give ${medians.join(", ")}.`;
-  const basis = isCompared ? describeConfidence(all) + pairing : "";
+  const legend = formatLegend([table], { best: "fastest.", ahead: "ahead, but no verdict." });
+  const marks = toPlainText(legend).replaceAll(/\s+/g, " ");
+  const basis = isCompared ? marks + describeConfidence(all) + pairing : "";
   return [
-    ["Thousands of operations/s in YCSB", ...listConditions(rows[0])].join(" · "),
+    ...formatTitle(TITLE, [...listConditions(rows[0]), ...formatCaching(all)], width),
     ...formatTable(table, width),
-    ...formatLegend([table], { best: "shown to be the fastest", ahead: "ahead, but no verdict" }),
-    "",
+    ...[formatEngineLegend(describeOwnEngines(rows)), basis].flatMap((text) => {
+      return text === "" ? [] : wrapText(text, width, "  ").map((line) => withStyle("dim", line));
+    }),
     ...formatAnswerLines([summarizeChoices(new Map(byLetter), false)], width),
-    ...(isCompared ? wrapText(basis, width, "  ").map((line) => withStyle("dim", line)) : []),
     "",
   ];
 }
 
 function listConditions(row: Row | undefined): string[] {
   if (row === undefined) return [];
-  const { records, valueBytes, concurrency, durability } = row;
+  const { records, valueBytes, cacheBytes, concurrency, durability } = row;
   const data = `${formatCount(records)} records of ${formatBytes(valueBytes)}`;
-  return [data, formatCountWithNoun(concurrency, "client"), `durability ${durability}`];
+  const clients = formatCountWithNoun(concurrency, "client");
+  return [data, `cache ${formatBytes(cacheBytes)}`, clients, `durability ${durability}`];
 }
 
 function buildTable(choices: Choices): Table {
@@ -96,7 +97,6 @@ function buildTable(choices: Choices): Table {
       const text = opsPerSec === undefined ? ABSENT : formatDigits(opsPerSec / 1000);
       return { text, mark: chooseMark(choice, engine) };
     });
-    // Six columns are too wide with remarks, so each cell gets a second line.
     const shares = own.map((row) => formatDriverShare(row?.driverShare, false));
     const below = shares.some(Boolean) ? [["  its driver", ...shares]] : [];
     return [[formatEngineLabel(engine, rows), ...rates], ...below];
@@ -105,24 +105,23 @@ function buildTable(choices: Choices): Table {
     const lead = findChoiceLead(choice);
     return lead && toMargin(choice, lead);
   });
-  const leads = [
-    ["lead of the first", ...margins.map((it) => (it ? `${formatDigits(it.ratio)}×` : ABSENT))],
-    ["  its interval", ...margins.map((it) => formatShortInterval(it?.interval))],
-  ];
+  const leads = margins.map((margin) => {
+    if (margin === undefined) return ABSENT;
+    return `${formatDigits(margin.ratio)}×${formatShortInterval(margin.interval)}`;
+  });
   const titles = Object.keys(choices).map((name) => {
-    const [letter, first, ...more] = WORKLOADS[name]!;
-    return [`${letter}: ${first}`, ...more];
+    return WORKLOADS[name]!.join(": ");
   });
   return {
     head: ["engine", ...titles],
-    rows: [...values, ...(margins.some(Boolean) ? leads : [])],
+    rows: [...values, ...(margins.some(Boolean) ? [["lead", ...leads]] : [])],
   };
 }
 
 function formatShortInterval(interval: Interval | undefined): string {
   if (interval === undefined) return "";
   const [low, high] = interval.map(formatDigits);
-  return Number.isFinite(interval[1]) ? `${low}–${high}` : `≥ ${low}`;
+  return Number.isFinite(interval[1]) ? ` (${low}–${high})` : ` (≥ ${low})`;
 }
 
 function chooseMark(choice: Choice, engine: string): Mark | undefined {

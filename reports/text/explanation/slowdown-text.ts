@@ -8,7 +8,8 @@ import {
   type Group,
   listReportSubjects,
 } from "../../analysis/groups.ts";
-import { type Metric, OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
+import { OPS_PER_SEC } from "../../analysis/metrics/metrics.ts";
 import {
   type Activity,
   compareProfiles,

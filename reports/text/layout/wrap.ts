@@ -43,6 +43,16 @@ export function wrapParts(parts: readonly string[], width: number): string[] {
   return lines;
 }
 
+/** Formats a bold title, which its conditions follow on the same line. */
+export function formatTitle(title: string, parts: readonly string[], width: number): TextLine[] {
+  const [first, ...rest] = wrapParts([title, ...parts], width);
+  const { length } = toSingleLine(title);
+  return [
+    [{ text: first!.slice(0, length), style: "bold" }, { text: first!.slice(length) }],
+    ...rest,
+  ];
+}
+
 /** Formats the sentences of an answer, each on lines of its own, and the first in bold. */
 export function formatAnswerLines(sentences: readonly string[], width = PLAIN_WIDTH): TextLine[] {
   return sentences.flatMap((sentence, i) => {

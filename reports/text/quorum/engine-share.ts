@@ -12,6 +12,7 @@ import { computeSetVerdict } from "../../analysis/verdict.ts";
 import { formatNames, formatNanoseconds } from "../../format.ts";
 import type { Result } from "../../model/result.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
+import { findLeadingGrids, omitGridGroups } from "./level-grid.ts";
 
 /** Below this share, an engine that is a fifth faster changes the total by less than the margin. */
 const DECISIVE_SHARE_MIN = 0.25;
@@ -19,7 +20,10 @@ const DECISIVE_SHARE_MIN = 0.25;
 /** Returns at most one sentence, with the values of the first such comparison. */
 export function warnOfSmallEngineShare(result: Result): string[] {
   if (!result.rows.some((row) => computeEngineShare(row) !== undefined)) return [];
-  const sets = buildComparisonSets([result], listReportSubjects([result], [""]));
+  const subjects = listReportSubjects([result], [""]);
+  const all = buildComparisonSets([result], subjects);
+  // The answer of a grid states the share itself.
+  const sets = omitGridGroups(all, findLeadingGrids([result], all, subjects));
   const hidden = sets.flatMap((set) => listHiddenEngines(set).map((groups) => ({ set, groups })));
   if (hidden.length === 0) return [];
   const { set, groups } = hidden[0]!;

@@ -3,13 +3,17 @@
 //
 //  1. A "step" leads from one level to the next stronger one.
 //  2. The ratios of a step in all lines become one, with an interval that encloses theirs. If their
-//     intervals have no point in common, the answer gives the range of the ratios instead.
+//     intervals have no point in common, the answer gives the range of the ratios instead. If
+//     single lines are too noisy for a verdict, it gives their mean, provided that has one.
 //  3. What a step buys follows from the settings, so it is stated once for all workloads.
 
 import type { ComparisonSet, Group } from "../../analysis/groups.ts";
 import { findExcessiveOmission } from "../../analysis/left-out.ts";
+import { computeEngineShare } from "../../analysis/metrics/costs.ts";
+import { readMedian } from "../../analysis/metrics/metrics.ts";
 import { findQuorumOverlap, waitForSameReplicas } from "../../analysis/quorum/acknowledgements.ts";
 import {
+  compareLevelMeans,
   compareLevels,
   findLatencyExclusion,
   rankLines,
@@ -24,6 +28,7 @@ import {
 import { geometricMean } from "../../analysis/statistics/ranking.ts";
 import { RANKING_RUNS_MIN } from "../../analysis/verdict.ts";
 import {
+  formatCountRange,
   formatDigits,
   formatNames,
   formatSharePercent,
@@ -43,6 +48,8 @@ export interface LevelAnswer {
   readonly sentences: readonly string[];
   /** Sentences on what was compared, and on where the nodes ran. */
   readonly notes: readonly string[];
+  /** What to run next. */
+  readonly advice: readonly string[];
 }
 
 /** The lines of one comparison set. */
@@ -74,8 +81,14 @@ export function composeLevelAnswer(grids: readonly LevelGrid[]): LevelAnswer | u
   if (costs.length === 0) return undefined;
   const rows = groups.flatMap((group) => group.rows);
   return {
-    sentences: [...costs, ...describeEngines(sections), ...describeExcluded(groups)],
+    sentences: [
+      ...costs,
+      ...describeEngines(sections),
+      ...describeEngineShare(groups),
+      ...describeExcluded(groups),
+    ],
     notes: ["The factors compare median latencies.", ...describeNetwork(rows)],
+    advice: rows.some(hasNoDistance) ? [`To simulate a distance, run ${WAN_EXAMPLE}.`] : [],
   };
 }
 
@@ -97,7 +110,8 @@ function describeSteps(sections: readonly Section[], stated: Set<string>): strin
     const benefits = listBenefits(from, before, after).filter(({ kind }) => {
       return !stated.has(`${to} ${kind}`) && stated.add(`${to} ${kind}`);
     });
-    const cost = describeCost(from, comparisons, sections.length > 1);
+    const mean = sections.length === 1 ? compareLevelMeans(lines, to, from) : undefined;
+    const cost = describeCost(from, comparisons, sections.length > 1, mean);
     const clauses = [`${to} ${cost}`, ...benefits.map(({ text }) => text)];
     if (clauses.length > 1) clauses.push(`and ${clauses.pop()}`);
     return [`${clauses.join(", ")}.`];
@@ -131,7 +145,13 @@ function explainMissingVerdict({ cells }: GridLine): string {
 
 type LineComparison = Comparison & { readonly line: GridLine };
 
-function describeCost(from: string, all: readonly LineComparison[], hasSets: boolean): string {
+/** @param overall the comparison of the means over all lines */
+function describeCost(
+  from: string,
+  all: readonly LineComparison[],
+  hasSets: boolean,
+  overall: Comparison | undefined,
+): string {
   if (all.every(({ verdict }) => verdict === "equivalent"))
     return `takes as long as ${from} (within ${100 * DEFAULT_MARGIN} %)`;
   const ratios = all.map(({ ratio }) => ratio);
@@ -148,6 +168,8 @@ function describeCost(from: string, all: readonly LineComparison[], hasSets: boo
   }
   const open = all.filter(({ verdict }) => verdict === "inconclusive");
   if (Math.max(...lows!) <= Math.min(...highs!)) {
+    if (open.length > 0 && (overall?.verdict === "better" || overall?.verdict === "worse"))
+      return `takes ${formatDigits(overall.ratio)} times as long as ${from} on average (${formatInterval(overall)})`;
     const reason = open.some((each) => each.isWithinModelError)
       ? WITHIN_MODEL_ERROR
       : "inconclusive";
@@ -253,6 +275,14 @@ function describeLead({ set, lines }: Section, sectionCount: number): string | u
   return `${slower} than ${names(first)}, ${order}`;
 }
 
+/** A small share explains why the engines differ less in a cluster than alone. */
+function describeEngineShare(groups: readonly Group[]): string[] {
+  const shares = groups.flatMap(({ rows }) => readMedian(rows, { read: computeEngineShare }) ?? []);
+  if (shares.length === 0) return [];
+  const range = formatCountRange(shares.map((share) => Math.round(100 * share)));
+  return [`The engine took ${range} % of the processor time.`];
+}
+
 function describeExcluded(groups: readonly Group[]): string[] {
   const byReason = Map.groupBy(groups, findLatencyExclusion);
   const texts = [...byReason].flatMap(([reason, own]) => {
@@ -263,6 +293,10 @@ function describeExcluded(groups: readonly Group[]): string[] {
 }
 
 const WAN_EXAMPLE = "`ringbench quorum --level ONE,QUORUM,ALL --dc eu:3,us:3 --wan 40ms`";
+
+function hasNoDistance(row: Row): boolean {
+  return row.target === "processes" && !isExternalDatabase(row) && !row.cluster!.wanMs;
+}
 
 /** The cost of a level depends on the network, so the answer names the one that was measured. */
 function describeNetwork(rows: readonly Row[]): string[] {
@@ -282,7 +316,7 @@ function describeNetwork(rows: readonly Row[]): string[] {
       const delay = formatDistances(cluster!);
       return [`These nodes share one machine, with ${delay} added between data centres.`];
     }
-    return ["These nodes share one machine.", `To simulate a distance, run ${WAN_EXAMPLE}.`];
+    return ["These nodes share one machine."];
   });
   return [...new Set(sentences)];
 }

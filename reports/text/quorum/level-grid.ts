@@ -11,12 +11,15 @@ import {
   isFailedRepeat,
   type Subject,
 } from "../../analysis/groups.ts";
+import { STALE_READS } from "../../analysis/metrics/metrics.ts";
 import { OPERATIONS_BY_SIDE } from "../../analysis/quorum/latency.ts";
 import { findDominantLatency } from "../../analysis/quorum/quorums.ts";
 import { hasRounds } from "../../analysis/quorum/rounds.ts";
-import { formatCountRange } from "../../format.ts";
+import { formatCount, formatCountRange } from "../../format.ts";
 import type { Result, Row } from "../../model/result.ts";
 import { getEngineLabel } from "../../stored/rows.ts";
+import { sum } from "../../sum.ts";
+import { describeOwnEngines } from "../names/own-engines.ts";
 import { formatTrait, listTraits } from "../names/store-names.ts";
 
 export interface LevelGrid {
@@ -125,17 +128,16 @@ export function listRequestKinds(rows: readonly Row[]) {
   return measured.length > 0 ? measured : [{ name: "request", read: (row: Row) => row.latencyNs }];
 }
 
-const ENGINE_DESCRIPTIONS = new Map([
-  ["hashlog", "an append-only log with a hash index"],
-  ["lsm", "a compressed LSM tree with Bloom filters"],
-  ["memory", "data in memory, backed by files"],
-]);
+/** Formats the stale reads and the checked reads of all runs: `0 of 5,200`. */
+export function formatStaleCount(rows: readonly Row[]): string {
+  const counts = rows.flatMap((row) => STALE_READS.count!(row) ?? []);
+  const stale = sum(counts, ({ count }) => count);
+  return `${formatCount(stale)} of ${formatCount(sum(counts, ({ total }) => total))}`;
+}
 
 /** Returns a few words on each of our own engines in the grids. */
 export function describeGridEngines(grids: readonly LevelGrid[]): Map<string, string> {
-  const rows = grids.flatMap(listGridGroups).flatMap((group) => group.rows);
-  const names = new Set(rows.filter(({ external }) => !external).map(getEngineLabel));
-  return new Map([...ENGINE_DESCRIPTIONS].filter(([name]) => names.has(name)));
+  return describeOwnEngines(grids.flatMap(listGridGroups).flatMap((group) => group.rows));
 }
 
 /** Returns sentences on the clusters of the grids, and on how they were measured. */

@@ -2,7 +2,7 @@
 // CSV have all values.
 
 import { getRowRate } from "../../analysis/metrics/latencies.ts";
-import type { Metric } from "../../analysis/metrics/metrics.ts";
+import type { Metric } from "../../analysis/metrics/metric.ts";
 import { getModelError } from "../../analysis/metrics/model-error.ts";
 import { isOverloaded } from "../../analysis/overload.ts";
 import { listUnmodelledWork } from "../../analysis/quorum/model-limits.ts";

@@ -29,8 +29,10 @@ async function listSavedEngines(...args: string[]): Promise<string | undefined> 
   return /^ {2}engines: (.*)$/m.exec(fs.readFileSync(`${dir}/saved.yaml`, "utf8"))?.[1];
 }
 
-test.each(["start", "choose"])("%s replaces a binding by its built driver", async (command) => {
-  expect(await listSavedEngines(command)).toBe(
+test("choose replaces a binding by its built driver, and start has only ours", async () => {
+  expect(await listSavedEngines("start")).toBe("[hashlog, lsm, memory]");
+  fs.rmSync(`${dir}/saved.yaml`);
+  expect(await listSavedEngines("choose")).toBe(
     "[hashlog, lsm, memory, leveldb, rocksdb, lmdb-native, sqlite]",
   );
 });

@@ -5,7 +5,7 @@
 // It differs from the current method in that `<` and `>` include their bound, a single simulated
 // run (one seed) is enough to decide a claim, and fewer kinds of rows are rejected.
 
-import type { Metric } from "../../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../../reports/analysis/metrics/metric.ts";
 import { quantileOfNormal } from "../../../../reports/analysis/statistics/distributions.ts";
 import { findRowProblems } from "../../../../reports/analysis/validity.ts";
 import type { ClaimCase, ClaimVerdict } from "../../../../reports/model/claims.ts";

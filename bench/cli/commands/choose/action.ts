@@ -27,6 +27,7 @@ import { readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
+import { formatWhy } from "../../terminal/why-table.ts";
 import { suggestAfterChoose } from "./next-step.ts";
 import { saveSettings } from "./settings.ts";
 import { formatAnswer, formatAnswerTable } from "./text.ts";
@@ -101,7 +102,10 @@ function printOutcome(
   const { document, answers, isAllAnswered } = details;
   if (document === undefined) return Exit.inconclusive;
   if (isJson) context.out(`${formatDocument(outcome.redact(document), flags.out)}\n`);
-  else printLines(context, formatAnswerTable(answers));
+  else {
+    const why = flags.verbose ? formatWhy(result, getOutputWidth(context)) : [];
+    printLines(context, [...(why.length > 0 ? ["", ...why] : []), ...formatAnswerTable(answers)]);
+  }
   if (isInterrupted) return Exit.interrupted;
   const claimsExit = reportClaims(context, result, isJson);
   if (claimsExit !== Exit.ok) return claimsExit;

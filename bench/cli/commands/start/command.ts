@@ -4,21 +4,25 @@ import path from "node:path";
 import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Result } from "../../../../reports/model/result.ts";
+import { type Note, Weight } from "../../../../reports/model/row/row-notes.ts";
 import { adviseOnWorkloads } from "../../../../reports/text/choice/start-advice.ts";
 import { formatComparison } from "../../../../reports/text/choice/start-table.ts";
+import type { TextLine } from "../../../../reports/text/layout/table.ts";
 import { wrapText } from "../../../../reports/text/layout/wrap.ts";
 import { formatTimestampName } from "../../../measure/result.ts";
 import { describeStartQuorums } from "../../../methods/quorum/answer/start-advice.ts";
 import { prepareStart, type StartDetails } from "../../../methods/start/method.ts";
 import { START_FIELDS } from "../../../methods/start/spec.ts";
+import { hideSecrets } from "../../../system/redaction.ts";
 import type { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFields, addSharedFlags, readSpec, type SharedFlags } from "../../flags/spec-flags.ts";
 import { reportClaims } from "../../terminal/claims-text.ts";
-import { formatLevels } from "../../terminal/level-table.ts";
+import { formatBriefLevels } from "../../terminal/level-table.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { findNextFolder, type NextStep } from "../../terminal/next-step.ts";
 import { getOutputWidth, printLines } from "../../terminal/print-lines.ts";
+import { formatWhy } from "../../terminal/why-table.ts";
 
 const EXAMPLE = `
 Examples:
@@ -28,6 +32,7 @@ Examples:
 Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
 
 const EXAMPLE_TRAFFIC = ["--reads", "80%"];
+const EXAMPLE_CLUSTER = ["--dc", "eu,us", "--wan", "40ms"];
 
 export function createStartCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const out = "folder for the report (default: results/<time>)";
@@ -45,26 +50,42 @@ function start(context: CliContext, command: Command): Promise<Exit> {
     out,
     printsReportPath: true,
     isBrief: true,
+    showsNote: isNewsworthy,
     prepare: async (session, terminal, save) => {
-      const onGrid = (result: Result) => terminal.printLines([...formatLevels(result, width), ""]);
+      const onEngines = (result: Result, name: string) => {
+        const heading = name === "" ? [] : [`${name}:`];
+        terminal.printLines([...heading, ...formatEngines(hideSecrets(result), width)]);
+      };
+      const onGrid = (result: Result) =>
+        terminal.printLines([...formatBriefLevels(result, width), ""]);
       const spec = readSpec(command, START_FIELDS.all);
-      const benchmark = await prepareStart(spec, { out, onGrid }, session);
+      const benchmark = await prepareStart(spec, { out, onEngines, onGrid }, session);
       await save({ engines: benchmark.engines.map(({ engine }) => engine) });
       return benchmark;
     },
-    print: ({ result, details: { answers, sweep } }) => {
-      const tables = answers.flatMap(({ name, choices, rows }) => {
-        if (Object.keys(choices).length === 0) return [];
-        return [...(name === "" ? [] : [`${name}:`]), ...formatComparison(choices, rows, width)];
-      });
+    print: ({ result, details: { sweep } }) => {
       const advice = flags.verbose ? adviseOnWorkloads(result, context.program) : [];
       const quorums = describeStartQuorums(sweep.rows, sweep.runs);
       const lines = quorums.flatMap((text) => wrapText(text, width, "  "));
-      printLines(context, [...tables, ...advice, ...lines, ...(lines.length > 0 ? [""] : [])]);
+      printLines(context, [...advice, ...lines, ...(lines.length > 0 ? [""] : [])]);
       return reportClaims(context, result, false);
     },
-    suggest: () => suggestChoose(command),
+    suggest: () => [suggestChoose(command), suggestQuorum()],
   });
+}
+
+/** A note appears if it can change the answer. The table of the engines names the page cache. */
+function isNewsworthy({ kind, weight }: Note): boolean {
+  return weight >= Weight.doubt && kind !== "page-cache";
+}
+
+function formatEngines(result: Result, width: number): TextLine[] {
+  return [...formatComparison(result, width), ...formatWhy(result, width)];
+}
+
+function suggestQuorum(): NextStep {
+  const out = findNextFolder(undefined, "quorum");
+  return { purpose: "tune your cluster", args: ["quorum", ...EXAMPLE_CLUSTER, "--out", out] };
 }
 
 function suggestChoose(command: Command): NextStep {

@@ -7,9 +7,9 @@ import { sortChoiceRows, summarizeRuns } from "../../../../reports/analysis/choi
 import { orderEngines } from "../../../../reports/analysis/choice/ordering.ts";
 import { isContender, isRanked, isRuledOut } from "../../../../reports/analysis/choice/rivals.ts";
 import { computeSpread } from "../../../../reports/analysis/groups.ts";
+import type { Metric } from "../../../../reports/analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
-  type Metric,
   P99,
   PEAK_MEMORY,
   readMedian,

@@ -6,6 +6,7 @@
 // if that run violates it.
 
 import { toTrialsNeeded } from "../../../../reports/analysis/choice/ordering.ts";
+import type { Metric } from "../../../../reports/analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   DISK_BYTES,
@@ -14,7 +15,6 @@ import {
   formatMetric,
   MAPPED_FILES,
   METRICS,
-  type Metric,
   mergeP99,
   OPS_PER_SEC,
   PEAK_DISK_BYTES,

@@ -7,10 +7,10 @@
 //     sustained run, and clearly more so than in the trials, or was faster even after its fall.
 
 import { countSucceeded } from "../../../../reports/analysis/metrics/latencies.ts";
+import type { Metric } from "../../../../reports/analysis/metrics/metric.ts";
 import {
   CHOICE_OPS_PER_SEC,
   findMetric,
-  type Metric,
   OPS_PER_SEC,
   P99,
   readMedian,

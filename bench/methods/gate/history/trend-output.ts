@@ -1,4 +1,4 @@
-import type { MetricUnit } from "../../../../reports/analysis/metrics/metrics.ts";
+import type { MetricUnit } from "../../../../reports/analysis/metrics/metric.ts";
 import { formatCount, formatNames } from "../../../../reports/format.ts";
 import type { MetricTrend } from "../../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../../reports/model/commands/gate.ts";

@@ -8,11 +8,8 @@
 import path from "node:path";
 import { describeAdapterChanges } from "../../../../reports/analysis/bindings.ts";
 import { HELD_UP, isMostlyHeldUp } from "../../../../reports/analysis/metrics/held-up.ts";
-import {
-  type MetricUnit,
-  OPS_PER_SEC,
-  SETTLED_OPS_PER_SEC,
-} from "../../../../reports/analysis/metrics/metrics.ts";
+import type { MetricUnit } from "../../../../reports/analysis/metrics/metric.ts";
+import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../../reports/analysis/metrics/metrics.ts";
 import { formatInstant } from "../../../../reports/format.ts";
 import type { TrendVerdict } from "../../../../reports/model/commands/gate.ts";
 import {

@@ -5,7 +5,8 @@ import {
   findAnyMetric,
   isExternalCost,
 } from "../../../../reports/analysis/metrics/external-metrics.ts";
-import { findMetric, type Metric } from "../../../../reports/analysis/metrics/metrics.ts";
+import type { Metric } from "../../../../reports/analysis/metrics/metric.ts";
+import { findMetric } from "../../../../reports/analysis/metrics/metrics.ts";
 import { parseStatement } from "../../../../reports/analysis/statement.ts";
 import { quoteInput } from "../../../../workloads/nearest.ts";
 import type { Limit } from "../../../limits/evaluate.ts";

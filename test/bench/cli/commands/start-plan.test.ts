@@ -19,7 +19,7 @@ const executeWithoutNodes: ExecuteTrial = (trial, ...rest) => {
   return (isGrid ? fake.executeTrial : executeTrial)(trial, ...rest);
 };
 
-test("start reports YCSB workloads A to F in order, then each quorum pair R and W", async () => {
+test("start reports YCSB workloads A, C and E in order, then each quorum pair R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
   repeatFirstTrials();
   try {
@@ -51,12 +51,10 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
       "11 12 13 21 22 23 31 32 33",
     );
     expect(quorums[0]!.staleness!.staleReads).toBeGreaterThan(0);
-    const letters = ["a", "b", "c", "d", "e", "f"];
+    const letters = ["a", "c", "e"];
     expect(rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`)).toEqual(
       ["memory", "null"].flatMap((engine) =>
-        letters.flatMap((letter) =>
-          [1, 2, 3, 4].map((run) => `${engine} workload${letter} ${run}`),
-        ),
+        letters.flatMap((letter) => [1, 2, 3].map((run) => `${engine} workload${letter} ${run}`)),
       ),
     );
     // Only workloads that wrote are charged for the syncs and compactions at the end of a trial,
@@ -66,8 +64,10 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    expect(outcome.out.match(/\b[A-F](?=: )/g)).toEqual([..."ABCDEF"]);
-    expect(outcome.out).toMatch(/^engine .*\nmemory( +[\d.]+){6}\n\nOnly memory was measured\.$/m);
+    expect(outcome.out.match(/\b[A-F](?=: )/g)).toEqual([..."ACE"]);
+    expect(outcome.out).toMatch(
+      /^engine .*\nmemory( +[\d.]+){3}\nmemory: .*\nOnly memory was measured\.$/m,
+    );
     // The null engine only measures the harness overhead, so it is never recommended.
     expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");

@@ -161,8 +161,8 @@ test("short trials that decide nothing lead to the default duration, with the sa
     return adviseOnWorkloads({ experiment: { start }, choices, rows });
   };
   expect(advise("20")).toEqual([
-    "These trials were short; try `ringbench start --engines memory,lsm --seconds 110 " +
-      "--clients 1,4 --quorum-operations 0` (about 5 min).",
+    "These trials were short; try `ringbench start --engines memory,lsm --seconds 55 " +
+      "--clients 1,4 --quorum-operations 0` (about 3 min).",
   ]);
   expect(advise("150")).toEqual(["In a (1), the trials vary too much to decide in 15 minutes."]);
 });
@@ -232,15 +232,13 @@ test("the report begins with the lead, and shows the numbers of trials", () => {
 test("the report of start has the terminal's summary and leader, and one advice", () => {
   // The paired ratio is below 1, although memory has the higher median.
   const choice = makeRace({ open: { ratio: 0.98 } });
-  const result = { ...makeRaceResult(["workloada", "workloadb"], choice), experiment: START };
+  const result = { ...makeRaceResult(["workloada", "workloadc"], choice), experiment: START };
   const page = reportHtml([result]);
   const summary = "memory was ahead in both workloads: too close to call.";
   expect(page).toContain(`<p class="answer">${summary}</p>`);
-  expect(formatComparison(result.choices!, result.rows, 100)).toContainEqual([
-    { text: summary, style: "bold" },
-  ]);
+  expect(formatComparison(result, 100)).toContainEqual([{ text: summary, style: "bold" }]);
   const text = readText(page);
-  expect(text).toContain("YCSB B memory was about level, 0.98 times hashlog (0.86 to 1.30)");
+  expect(text).toContain("YCSB C memory was about level, 0.98 times hashlog (0.86 to 1.30)");
   expect(text.match(/memory ahead /g)).toHaveLength(2);
   expect(text.match(/would probably decide/g)).toHaveLength(1);
   expect(text).not.toContain("`");

@@ -61,13 +61,12 @@ test("the harness is shown only with --verbose, and gets no bar", () => {
 
 test("only a conclusive leader is recommended, or marked as the fastest by start", () => {
   const formatBoth = (choice: Choice) => {
-    return [formatChoice(choice), formatComparison({ workloadc: choice }, [], 100)].map(
-      toPlainText,
-    );
+    const result = makeResult([], { choices: { workloadc: choice } });
+    return [formatChoice(choice), formatComparison(result, 100)].map(toPlainText);
   };
   const [decided, decidedStart] = formatBoth(createChoice(PAIR));
   expect(decided).toMatch(/^Recommended: a/m);
-  expect(decidedStart).toMatch(/^a +90\.0 \*\nb +45\.0\n\* shown to be the fastest$/m);
+  expect(decidedStart).toMatch(/^a +90\.0 \*\nb +45\.0\n\* fastest\. Confidence/m);
   const [open, openStart] = formatBoth({
     ...createChoice(PAIR),
     undecided: [["a", "b"]],
@@ -76,7 +75,7 @@ test("only a conclusive leader is recommended, or marked as the fastest by start
   });
   expect(open).toMatch(/^a was ahead, 2\.00 times b \(0\.80 to 4\.97\): too close to call/m);
   expect(openStart).toMatch(
-    /^a +90\.0 \+\nb +45\.0\nlead of the first +2\.00×\n.* 0\.80–4\.97\n\+ ahead, but no verdict$/m,
+    /^a +90\.0 \+\nb +45\.0\nlead +2\.00× \(0\.80–4\.97\)\n\+ ahead, but no verdict\. /m,
   );
   expect(`${open}${openStart}`).not.toMatch(/\*|Recommended/);
 });

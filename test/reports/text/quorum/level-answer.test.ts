@@ -61,8 +61,9 @@ function analyse(rows: readonly Row[]) {
 
 function answer(rows: readonly Row[]): string[] {
   const { results, sets, subjects } = analyse(rows);
-  const { sentences, notes } = composeLevelAnswer(findLeadingGrids(results, sets, subjects))!;
-  return [...sentences, ...notes].map((text) => text.replaceAll(/\s/g, " "));
+  const grids = findLeadingGrids(results, sets, subjects);
+  const { sentences, notes, advice } = composeLevelAnswer(grids)!;
+  return [...sentences, ...notes, ...advice].map((text) => text.replaceAll(/\s/g, " "));
 }
 
 test("the answer says what each level costs and buys, and where the nodes ran", () => {
@@ -121,6 +122,22 @@ test("a cost that depends on the engine is given as a range", () => {
 test("a difference within the noise is inconclusive", () => {
   const rows = makeRows([{ engine: "a", levels: { ONE: 1, QUORUM: 1 } }], new Random(1), 0.3);
   expect(answer(rows)[0]).toContain("; inconclusive)");
+});
+
+test("if single engines are too noisy for a verdict, their mean can have one", () => {
+  const clusters = [..."abcd"].map((engine) => ({ engine, levels: { ONE: 1, QUORUM: 1.25 } }));
+  const rows = makeRows(clusters, new Random(1), 0.3);
+  expect(answer(rows)[0]).toMatch(/^QUORUM takes 1\.\d+ times as long as ONE on average \(1\./);
+});
+
+test("the mean over engines rarely shows a difference between equal levels", () => {
+  const clusters = [..."abc"].map((engine) => ({ engine, levels: { ONE: 1, QUORUM: 1 } }));
+  const seeds = Array.from({ length: 200 }, (_, i) => i + 1);
+  const wrong = seeds.filter((seed) => {
+    return answer(makeRows(clusters, new Random(seed), 0.3))[0]!.includes("on average");
+  });
+  // At an error rate of 5 %, more than 18 of 200 have a chance of under 1 %.
+  expect(wrong.length, `seeds ${wrong}`).toBeLessThanOrEqual(18);
 });
 
 describe("fresh reads", () => {
