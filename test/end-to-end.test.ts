@@ -26,7 +26,7 @@ function readRows(dir: string) {
   return rows;
 }
 
-test("start measures YCSB A, C and E, the levels on nodes, and every combination of R and W", () => {
+test("start measures YCSB A, C and E, the levels on nodes, and every R and W", () => {
   const dir = newDir();
   const out = ringbench(dir, "start --engines memory --seconds 1 --quorum-operations 50 --out out");
   expect(out).toMatch(/^report: .*report\.html$/m);

@@ -1,5 +1,5 @@
 // The CLI driver: runs the selected command, and converts its outcome to an exit code.
-// What `--help` and `--version` do not need is imported when it is used, so that they start quickly.
+// What `--help` and `--version` do not need is imported on use, so that they start quickly.
 
 import { Command, CommanderError } from "commander";
 import type { Result } from "../../reports/model/result.ts";
@@ -105,10 +105,7 @@ export async function main(
     program.addCommand(isFullHelp ? child.helpGroup(`${group}:`) : child);
   }
   prepareCommands(program, context, isFullHelp);
-  program.hook("preAction", async (_, command) => {
-    const { guardCommandOutputs } = await import("./command-outputs.ts");
-    await guardCommandOutputs(command);
-  });
+  program.hook("preAction", (_, command) => guardOutputs(command));
   program.hook("preAction", () => GateLink.connect()?.waitForStart());
   const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
@@ -152,6 +149,11 @@ export async function main(
     // `git bisect run` would take any of the usual exit codes for a bad commit.
     return argv[0] === "gate" && argv.includes("--bisect") ? Exit.abortBisect : failure.exit;
   }
+}
+
+async function guardOutputs(command: Command): Promise<void> {
+  const { guardCommandOutputs } = await import("./command-outputs.ts");
+  await guardCommandOutputs(command);
 }
 
 async function normalizeArgs(args: readonly string[]): Promise<readonly string[]> {

@@ -43,8 +43,9 @@ export function getWorkerExecArgv(execArgv: readonly string[] = process.execArgv
  * report each import on its `parentPort` (lib/internal/modules/esm/loader.js), which would mix with
  * our own messages.
  *
- * A thread or a child uses the compile cache of this process only if NODE_COMPILE_CACHE is set (see Node's
- * documentation of `module.enableCompileCache`). Without it, loading takes five times as long.
+ * A thread or a child uses the compile cache of this process only if NODE_COMPILE_CACHE is set (see
+ * Node's documentation of `module.enableCompileCache`). Without it, loading takes five times as
+ * long.
  */
 export function getWorkerEnvironment(): NodeJS.ProcessEnv {
   const { WATCH_REPORT_DEPENDENCIES: _, ...env } = process.env;

@@ -14,7 +14,7 @@ import { findSweeps } from "../analysis/sweeps.ts";
 import type { VariantStudy } from "../analysis/variants.ts";
 import type { Result } from "../model/result.ts";
 import type { Note } from "../model/row/row-notes.ts";
-import { composeLevelAnswer } from "../text/quorum/level-answer.ts";
+import { composeLevelAnswer, type LevelAnswer } from "../text/quorum/level-answer.ts";
 import {
   buildLevelGrids,
   findLeadingGrids,
@@ -97,11 +97,8 @@ export function renderOpening(
   const isSecond = levels !== undefined && !hasQuorumAnswer;
   // The alerts of `start` are about its engines, and so stay with them.
   const movesAlerts = isSecond && !hasChoices;
-  const ownGrid = hasQuorumAnswer
-    ? undefined
-    : levels
-      ? renderLevelAnswer(levels, grid?.markup, movesAlerts && !study ? alerts : undefined)
-      : grid && html`<section>${grid.markup}</section>`;
+  const gridAlerts = movesAlerts && !study ? alerts : undefined;
+  const ownGrid = hasQuorumAnswer ? undefined : renderOwnGrid(levels, grid?.markup, gridAlerts);
   const hasOtherAnswer = (mixed ?? study ?? levels) !== undefined || hasQuorumAnswer;
   const variants = effects && renderVariantSection(effects, hasOtherAnswer ? undefined : alerts);
   const isHeadline = study === undefined && (effects === undefined || hasOtherAnswer);
@@ -121,8 +118,8 @@ export function renderOpening(
   const agreements = results.map(renderAgreement);
   const claims = renderClaimsSection(results);
   const why = renderTradeoffSection(engineVerdicts.map(({ set }) => set));
-  const answers = orderAnswers(main, ownGrid, why?.markup, { isSecond, hasChoices });
-  const first = [...answers, sweeps.markup];
+  const order = { isSecond, hasChoices };
+  const first = [...orderAnswers(main, ownGrid, why?.markup, order), sweeps.markup];
   if (!hasRecommendation && grid === undefined && !levels) first.reverse();
   first.splice(hasOtherAnswer ? first.length : 0, 0, variants?.markup);
   const ordered = study
@@ -135,6 +132,15 @@ ${computed}`,
     studyCharts: study?.charts ?? [],
     quorumParts: [summary, quorums],
   };
+}
+
+function renderOwnGrid(
+  levels: LevelAnswer | undefined,
+  grid: Markup | undefined,
+  alerts: Markup | undefined,
+): Markup | undefined {
+  if (levels !== undefined) return renderLevelAnswer(levels, grid, alerts);
+  return grid && html`<section>${grid}</section>`;
 }
 
 /** Why the engines differ follows the main answer. In `start` the levels stand beside that. */

@@ -87,18 +87,18 @@ export function explainUnusableCosts({ costs }: EngineTradeoffs): string[] {
 }
 
 interface Wording {
-  readonly verb: string;
+  readonly action: string;
   readonly noun: string;
   readonly isCountable: boolean;
 }
 
 const WORDINGS: Readonly<Record<TradedCostName, Wording>> = {
-  writes: { verb: "writes", noun: "bytes", isCountable: true },
-  getBytes: { verb: "reads", noun: "bytes per get", isCountable: true },
-  gets: { verb: "needs", noun: "file reads per get", isCountable: true },
-  scans: { verb: "needs", noun: "file reads per scan", isCountable: true },
-  space: { verb: "needs", noun: "disk", isCountable: false },
-  memory: { verb: "needs", noun: "memory", isCountable: false },
+  writes: { action: "writes", noun: "bytes", isCountable: true },
+  getBytes: { action: "reads", noun: "bytes per get", isCountable: true },
+  gets: { action: "needs", noun: "file reads per get", isCountable: true },
+  scans: { action: "needs", noun: "file reads per scan", isCountable: true },
+  space: { action: "needs", noun: "disk", isCountable: false },
+  memory: { action: "needs", noun: "memory", isCountable: false },
 };
 
 /** Beyond this factor the rival's cost is next to nothing, so the factor is mostly noise. */
@@ -118,16 +118,16 @@ export function describeEngineTraits(tradeoffs: EngineTradeoffs): string[] {
 }
 
 function describeStrength({ name, rival, isLowest }: CostDifference): string {
-  const { verb, noun, isCountable } = WORDINGS[name];
-  if (isLowest) return `${verb} the ${isCountable ? "fewest" : "least"} ${noun}`;
-  return `${verb} ${isCountable ? "fewer" : "less"} ${noun} than ${rival.name}`;
+  const { action, noun, isCountable } = WORDINGS[name];
+  if (isLowest) return `${action} the ${isCountable ? "fewest" : "least"} ${noun}`;
+  return `${action} ${isCountable ? "fewer" : "less"} ${noun} than ${rival.name}`;
 }
 
 function describeWeakness({ name, rival, factor }: CostDifference): string {
-  const { verb, noun, isCountable } = WORDINGS[name];
-  if (factor > STATED_FACTOR_MAX) return `${verb} far more ${noun} than ${rival.name}`;
+  const { action, noun, isCountable } = WORDINGS[name];
+  if (factor > STATED_FACTOR_MAX) return `${action} far more ${noun} than ${rival.name}`;
   const times = factor.toFixed(factor < 10 ? 1 : 0);
-  return `${verb} ${times} times as ${isCountable ? "many" : "much"} ${noun} as ${rival.name}`;
+  return `${action} ${times} times as ${isCountable ? "many" : "much"} ${noun} as ${rival.name}`;
 }
 
 /** Formats the table and the sentences for a terminal. */

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { openEngine } from "../../engines/registry.ts";
 import type { File, FileSystem } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
+import { Random } from "../../workloads/random.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 
 const RECORDS = 4000;
@@ -32,8 +33,9 @@ test.each(["hashlog", "lsm", "memory"])(
     const settings = name === "memory" ? { memoryBytes: 2 ** 20 } : {};
     const options = { dir: newDir(), durability: "os", cacheBytes: 2 ** 20, settings } as const;
     const loader = await openEngine(name, options);
-    for (let i = 0; i < RECORDS; i++)
-      await loader.put(getKey(i), crypto.getRandomValues(new Uint8Array(1000)));
+    const random = new Random(1);
+    const drawValue = () => Uint8Array.from({ length: 1000 }, () => random.nextBelow(256));
+    for (let i = 0; i < RECORDS; i++) await loader.put(getKey(i), drawValue());
     await loader.compact();
     await loader.close();
     let calls = 0;

@@ -1,5 +1,5 @@
-// The tiers of tests. CI runs the slow tier, which slow.txt lists, and the quick tier. It has no time
-// for the files in nightly.txt. A new file is in the quick tier until it has been measured.
+// The tiers of tests. CI runs the quick tier and the slow tier, which slow.txt lists. It has no
+// time for the files in nightly.txt. A new file is in the quick tier until it has been measured.
 
 import { globSync, readFileSync } from "node:fs";
 import path from "node:path";

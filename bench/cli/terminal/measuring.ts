@@ -81,7 +81,7 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
   readonly printsReportPath?: boolean;
   /** Whether the notes on the result are left out. Default: false. */
   readonly omitsNotes?: boolean;
-  /** Whether a note is printed without `--verbose`. Default: the weightiest, and the rest's count. */
+  /** Selects the notes that are printed or counted without `--verbose`. Default: all. */
   readonly showsNote?: (note: Note) => boolean;
   /** The arguments that resume an interrupted benchmark. Default: those of this command. */
   readonly resumeArgs?: readonly string[];

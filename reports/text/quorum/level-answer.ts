@@ -168,8 +168,10 @@ function describeCost(
   }
   const open = all.filter(({ verdict }) => verdict === "inconclusive");
   if (Math.max(...lows!) <= Math.min(...highs!)) {
-    if (open.length > 0 && (overall?.verdict === "better" || overall?.verdict === "worse"))
-      return `takes ${formatDigits(overall.ratio)} times as long as ${from} on average (${formatInterval(overall)})`;
+    if (open.length > 0 && (overall?.verdict === "better" || overall?.verdict === "worse")) {
+      const ratio = formatDigits(overall.ratio);
+      return `takes ${ratio} times as long as ${from} on average (${formatInterval(overall)})`;
+    }
     const reason = open.some((each) => each.isWithinModelError)
       ? WITHIN_MODEL_ERROR
       : "inconclusive";

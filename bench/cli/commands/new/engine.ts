@@ -18,7 +18,8 @@ const SOURCE = "src/engine.ts";
 const NAME_LENGTH_MAX = 40;
 /** The grid of `start`. */
 const GRID_FLAGS =
-  "--level ONE,QUORUM,ALL --workload workloada --target processes --clients 4 --value 1000 --time 2s";
+  "--level ONE,QUORUM,ALL --workload workloada --target processes " +
+  "--clients 4 --value 1000 --time 2s";
 const OUT_FLAG = "--out results/$(date +%Y%m%d-%H%M%S)";
 
 export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {

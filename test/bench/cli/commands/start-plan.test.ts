@@ -19,7 +19,7 @@ const executeWithoutNodes: ExecuteTrial = (trial, ...rest) => {
   return (isGrid ? fake.executeTrial : executeTrial)(trial, ...rest);
 };
 
-test("start reports YCSB workloads A, C and E in order, then each quorum pair R and W", async () => {
+test("start reports YCSB A, C and E in order, then each quorum pair R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
   repeatFirstTrials();
   try {

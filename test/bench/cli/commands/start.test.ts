@@ -50,7 +50,7 @@ test("start rejects --keep, and suggests the command that supports it", async ()
   });
 });
 
-test("by default, start fits a screen, begins with the engines, and simulates nothing", async () => {
+test("start fits a screen, begins with the engines, and simulates nothing", async () => {
   const out = path.join(newDir(), "out");
   const outcome = await cliWith(withOneDataSet(createFakeExecutor()), "start", "--out", out);
   expect(outcome, outcome.err).toMatchObject({ exit: 0 });
