@@ -7,9 +7,11 @@
 //     those in which the comparison has shown a difference.
 
 import type { Row } from "../model/result.ts";
+import { getStore } from "../stored/rows.ts";
 import { sum } from "../sum.ts";
 import { isAgeingSet } from "./ageing.ts";
 import { type ComparisonSet, type Group, measuresHarness, type Subject } from "./groups.ts";
+import { mapsItsData } from "./metrics/costs.ts";
 import {
   BYTES_PER_READ,
   CACHE_HITS,
@@ -21,6 +23,7 @@ import {
 import type { Metric } from "./metrics/metric.ts";
 import {
   ENGINE_MEMORY,
+  MAPPED_FILES,
   readMedian,
   readSamples,
   SPACE_AMPLIFICATION,
@@ -33,14 +36,11 @@ import { findExclusionReason } from "./verdict.ts";
 /** `store` is the state in which the writes leave it, or else that of any workload. */
 export type CostSource = "writes" | "store" | "gets" | "scans";
 
-/** A backlog is part of the space that a design needs under this load, so it excludes no value. */
-const { needsCompacted: _, ...SPACE_UNDER_LOAD } = SPACE_AMPLIFICATION;
-
 /** In the order of the table's columns. */
 const COSTS = {
   writes: { source: "writes", metric: WRITE_AMPLIFICATION },
   stalls: { source: "writes", metric: STALLED },
-  space: { source: "store", metric: SPACE_UNDER_LOAD },
+  space: { source: "store", metric: SPACE_AMPLIFICATION },
   memory: { source: "store", metric: ENGINE_MEMORY },
   getBytes: { source: "gets", metric: BYTES_PER_READ },
   gets: { source: "gets", metric: FILE_READS },
@@ -77,7 +77,7 @@ export interface EngineTradeoffs {
 export function listEngineTradeoffs(sets: readonly ComparisonSet[]): EngineTradeoffs[] {
   const compared = sets.flatMap((set) => {
     const groups = set.groups.filter(({ subject, rows: [row] }) => {
-      return !measuresHarness(subject) && row!.cluster === undefined && !row!.external;
+      return !measuresHarness(subject) && row!.cluster === undefined;
     });
     return groups.length < 2 || isAgeingSet(set) ? [] : [{ ...set, groups }];
   });
@@ -97,11 +97,21 @@ function describeConditions(set: ComparisonSet): string {
   return set.title.slice(getPlainBenchmark(set).length).replace(/^[ ,·]+/, "");
 }
 
+/**
+ * A load in key order and a get of an absent key cost most engines next to nothing, and a pass over
+ * the store counts each record as a scan.
+ */
+const ATYPICAL_BENCHMARKS = ["fillseq", "readmissing", "readseq", "readreverse"];
+
 function listCosts(sets: readonly ComparisonSet[]): EngineCost[] {
-  // A load in key order costs most engines nothing, so overwrites come before inserts.
-  const writes = findMostOf(sets, ["UPDATE"]) ?? findMostOf(sets, ["INSERT", "DELETE"]);
-  const gets = findMostOf(sets, ["READ"]);
-  const sources = { writes, store: writes ?? sets[0], gets, scans: findMostOf(sets, ["SCAN"]) };
+  const typical = sets.filter((set) => !ATYPICAL_BENCHMARKS.includes(getPlainBenchmark(set)));
+  // Inserts leave no dead data behind, so overwrites come first.
+  const writes =
+    findMostOf(typical, ["UPDATE"]) ??
+    findMostOf(typical, ["INSERT", "DELETE"]) ??
+    findMostOf(sets, ["INSERT"]);
+  const gets = findMostOf(typical, ["READ"]) ?? findMostOf(sets, ["READ"]);
+  const sources = { writes, store: writes ?? sets[0], gets, scans: findMostOf(typical, ["SCAN"]) };
   return Object.entries(COSTS).flatMap(([name, { source, metric }]) => {
     const set = sources[source];
     const isKnown = set?.groups.some(({ rows }) => readMedian(rows, metric) !== undefined);
@@ -124,6 +134,11 @@ export function findCostGroup({ set }: EngineCost<string>, engine: Subject): Gro
   return set.groups.find(({ subject }) => subject === engine);
 }
 
+/** An engine that maps its data uses far more memory than it allocates. */
+export function omitsMappedFiles({ name }: EngineCost, { rows }: Group): boolean {
+  return name === "memory" && mapsItsData(readMedian(rows, MAPPED_FILES));
+}
+
 /** A traded cost, with the shown values of the engines whose values are usable: two at least. */
 export interface TradedCost extends EngineCost<TradedCostName> {
   readonly values: ReadonlyMap<Group, number>;
@@ -133,7 +148,9 @@ export function listTradedCosts({ costs }: EngineTradeoffs): TradedCost[] {
   return TRADED_COSTS.flatMap((name) => {
     const cost = costs.find((each) => each.name === name);
     if (cost === undefined) return [];
-    const usable = cost.set.groups.filter((group) => !findExclusionReason(group, cost.metric));
+    const usable = cost.set.groups.filter((group) => {
+      return !findExclusionReason(group, cost.metric) && !omitsMappedFiles(cost, group);
+    });
     const values = new Map(
       usable.map((group) => [group, readShownValue(group.rows, cost.metric)!]),
     );
@@ -173,7 +190,7 @@ export function listEngineTraits(tradeoffs: EngineTradeoffs): EngineTraits[] {
     for (const cost of costs) {
       const own = findCostGroup(cost, engine);
       if (own === undefined || !cost.values.has(own)) continue;
-      const rivals = [...cost.values.keys()].filter((group) => group !== own);
+      const rivals = listRivals([...cost.values.keys()], own);
       const listShown = (verdict: "better" | "worse") => {
         const shown = rivals.filter((rival) => compareCosts(cost, own, rival) === verdict);
         return shown.flatMap((rival) => measureDifference(cost, own, rival, verdict) ?? []);
@@ -191,6 +208,13 @@ export function listEngineTraits(tradeoffs: EngineTradeoffs): EngineTraits[] {
     const [strength] = (lowest.length > 0 ? lowest : strengths).sort(byFactor);
     return { engine, strength, weakness: weaknesses.sort(byFactor)[0] };
   });
+}
+
+/** A later variant of an engine is compared with the first, from which its settings set it apart. */
+function listRivals(groups: readonly Group[], own: Group): Group[] {
+  const getEngine = ({ rows }: Group) => getStore(rows[0]!).engine;
+  const first = groups.find((group) => getEngine(group) === getEngine(own))!;
+  return first === own ? groups.filter((group) => group !== own) : [first];
 }
 
 /** Pairs are compared alone, because a cost can be steady in one engine and vary in another. */

@@ -6,7 +6,12 @@ import type { Row } from "../model/result.ts";
 import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./metrics/latencies.ts";
 import type { Metric } from "./metrics/metric.ts";
-import { DISK_BYTES, hasWrites, WRITE_AMPLIFICATION } from "./metrics/metrics.ts";
+import {
+  DISK_BYTES,
+  hasWrites,
+  SPACE_AMPLIFICATION,
+  WRITE_AMPLIFICATION,
+} from "./metrics/metrics.ts";
 import { countStepErrors, hasSteps } from "./metrics/steps.ts";
 import { findBacklogProblem } from "./overload.ts";
 
@@ -202,8 +207,9 @@ const DEBT_FRACTION_MAX = 0.1;
  * in `choose`, whose rows have `reopenMs`.
  */
 function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
-  // From this revision on, the bytes written include those of the backlog that the run has added.
-  if (name === WRITE_AMPLIFICATION.name)
+  // From this revision on, a run pays for its backlog. If the engine has then caught up, the backlog
+  // was a part of its normal work.
+  if (name === WRITE_AMPLIFICATION.name || name === SPACE_AMPLIFICATION.name)
     return (row.costsRevision ?? 1) >= 3 && row.settled !== undefined && !findRemainingDebt(row);
   if (name !== DISK_BYTES.name) return false;
   if (row.costsRevision !== undefined) return row.settled !== undefined || !hasWrites(row);

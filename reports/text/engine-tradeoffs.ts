@@ -10,6 +10,7 @@ import {
   findCostGroup,
   getPlainBenchmark,
   listEngineTraits,
+  omitsMappedFiles,
   type TradedCostName,
 } from "../analysis/engine-tradeoffs.ts";
 import type { Subject } from "../analysis/groups.ts";
@@ -48,7 +49,7 @@ function formatCost(cost: EngineCost, engine: Subject): string {
   const group = findCostGroup(cost, engine);
   const value = group && readShownValue(group.rows, cost.metric);
   if (group === undefined || value === undefined) return ABSENT;
-  const text = formatCostValue(cost, value);
+  const text = formatCostValue(cost, value) + (omitsMappedFiles(cost, group) ? " + mapped" : "");
   return findGroupProblem(group, cost.metric) ? `(${text})` : text;
 }
 

@@ -4,11 +4,11 @@
 
 import path from "node:path";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { readSlowFiles } from "./tiers.ts";
+import { listAlwaysQuickFiles, readSlowFiles } from "./tiers.ts";
 
 export class SlowFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const slow = readSlowFiles();
+    const slow = [...readSlowFiles(), ...listAlwaysQuickFiles()];
     const getRank = ({ moduleId }: TestSpecification): number => {
       const index = slow.indexOf(path.relative(this.ctx.config.root, moduleId));
       return index === -1 ? slow.length : index;

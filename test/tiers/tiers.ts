@@ -17,14 +17,20 @@ function listRecordingFiles(): string[] {
   );
 }
 
+/** Each of these simulates or measures for half a minute or more. */
+const SLOW_RECORDING_FILES = [
+  "test/bench/cli/commands/start-plan.test.ts",
+  "test/cluster/simulation/digests.test.ts",
+  "test/promises/plans.test.ts",
+];
+
 /** Returns the files that belong to the quick tier however long they take. */
 export function listAlwaysQuickFiles(): string[] {
   return [
     ...["test/end-to-end.test.ts", "test/tidy.test.ts"],
     // Small changes break these, and nobody should wait for CI to learn that.
     ...["test/bench/cli/help.test.ts", "test/docs/links.test.ts", "test/promises/surface.test.ts"],
-    // The digests take a minute of simulation.
-    ...listRecordingFiles().filter((file) => file !== "test/cluster/simulation/digests.test.ts"),
+    ...listRecordingFiles().filter((file) => !SLOW_RECORDING_FILES.includes(file)),
   ];
 }
 
@@ -32,7 +38,7 @@ export function listAlwaysQuickFiles(): string[] {
  * The quick tier's part of the time of all files. A limit in seconds would move files to the slow
  * tier whenever the list is measured on a slower machine.
  */
-export const QUICK_FRACTION = 1 / 20;
+export const QUICK_FRACTION = 1 / 30;
 
 export interface FileTime {
   /** The path from the root of the repository. */

@@ -2,6 +2,7 @@
 // over the runs.
 
 import { computeSpread, type Group } from "../../../reports/analysis/groups.ts";
+import { computeMeasuredShare } from "../../../reports/analysis/metrics/engine-metrics.ts";
 import {
   computeCacheHitRate,
   computeFalsePositiveRate,
@@ -85,7 +86,7 @@ function describeCosts({ rows }: Group): string[] {
 function describeReads(group: Group): string[] {
   const { rows } = group;
   const bytes = isSingleThreaded(group)
-    ? computeSpread(rows.map(estimateReturnedBytes))?.median
+    ? computeSpread(rows.map(readReturnedBytes))?.median
     : undefined;
   const reads = rows.flatMap((row) =>
     row.perOperation.filter(({ operation }) => operation === "READ"),
@@ -107,14 +108,9 @@ function isSingleThreaded({ rows }: Group): boolean {
   return rows.every(({ cores = 1 }) => cores === 1);
 }
 
-/**
- * The engine's counter includes the warm-up, which runs the same kind of operations, so the count
- * is scaled to the measured operations.
- */
-function estimateReturnedBytes({ stats, operations, warmup }: Row): number | undefined {
-  const bytes = toFiniteNumber(stats.userBytesRead);
-  if (bytes === undefined || operations === 0) return undefined;
-  return (bytes * operations) / (operations + warmup.operations);
+function readReturnedBytes(row: Row): number | undefined {
+  const bytes = toFiniteNumber(row.stats.userBytesRead);
+  return bytes === undefined ? undefined : bytes * computeMeasuredShare(row);
 }
 
 function describeStalls(stalls: number | undefined, stallNs: number | undefined): string[] {

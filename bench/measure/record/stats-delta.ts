@@ -1,6 +1,6 @@
 // Computes the engine statistics of one result row. Engines count from the time they were opened,
 // which may span several rows. Counters are therefore the difference between the end and the start
-// of the row, including the warm-up, and ratios are computed from these differences. Gauges (bytes
+// of the row, without the warm-up, and ratios are computed from these differences. Gauges (bytes
 // on disk, keys, memory) are the values at the end. A metric that an engine does not report is
 // absent, never 0.
 

@@ -11,16 +11,20 @@ export function countOperations({ perOperation }: Row, names: readonly string[])
   return sum(perOperation, ({ operation, count }) => (names.includes(operation) ? count : 0));
 }
 
+/** Before revision 3, an engine's counters included the warm-up, which has the same mix. */
+export function computeMeasuredShare({ costsRevision = 1, operations, warmup }: Row): number {
+  return costsRevision >= 3 || operations === 0 ? 1 : operations / (operations + warmup.operations);
+}
+
 /**
  * Divides a counter by the gets and scans that it covers. An engine counts only the reads of the
  * thread that opened it, and the engines of a cluster also read for writes and repairs.
  */
 function divideByReads(row: Row, counter: number | undefined): number | undefined {
-  const { operations, warmup, cores = 1, cluster } = row;
+  const { cores = 1, cluster } = row;
   const reads = countOperations(row, ["READ", "SCAN"]);
   if (counter === undefined || reads === 0 || cores > 1 || cluster !== undefined) return undefined;
-  // The counters include a warm-up of counted operations, which has the same mix.
-  return (counter / reads) * (operations / (operations + warmup.operations));
+  return (counter * computeMeasuredShare(row)) / reads;
 }
 
 function readClientBytes({ stats }: Row): number | undefined {
@@ -67,7 +71,7 @@ export const STALLED = define({
     const stallNs = readStat(row, "stallNs");
     // The stalls of several nodes overlap, so their sum is no share of the time.
     if (stallNs === undefined || row.cluster !== undefined || row.elapsedNs === 0) return undefined;
-    return Math.min(1, stallNs / (row.elapsedNs + 1e6 * row.warmup.ms));
+    return Math.min(1, (stallNs * computeMeasuredShare(row)) / row.elapsedNs);
   },
 });
 

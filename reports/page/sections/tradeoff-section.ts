@@ -37,8 +37,9 @@ const AXIS_LABELS: Readonly<Record<TradedCostName, string>> = {
 };
 
 const LEGEND =
-  "Amplification is bytes in files per byte of data. Bloom skips are the reads per get that " +
-  "filters avoided. A dash is a value that the engine does not report.";
+  "Amplification is bytes in files per byte of data; for writes it covers all runs together. " +
+  "Bloom skips are the reads per get that filters avoided. A dash is a value that the engine " +
+  "does not report.";
 
 export function renderTradeoffSection(
   sets: readonly ComparisonSet[],

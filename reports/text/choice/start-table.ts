@@ -24,6 +24,7 @@ import {
 } from "../layout/table.ts";
 import { formatAnswerLines, formatTitle, wrapText } from "../layout/wrap.ts";
 import { describeOwnEngines, formatEngineLegend } from "../names/own-engines.ts";
+import { stateUnreclaimed } from "../unreclaimed-text.ts";
 import { summarizeChoices, toMargin } from "./answer.ts";
 import { describeConfidence } from "./format-choice.ts";
 import { formatCaching } from "./notes.ts";
@@ -68,9 +69,22 @@ export function formatComparison(result: Result, width: number): TextLine[] {
     ...[formatEngineLegend(describeOwnEngines(rows)), basis].flatMap((text) => {
       return text === "" ? [] : wrapText(text, width, "  ").map((line) => withStyle("dim", line));
     }),
-    ...formatAnswerLines([summarizeChoices(new Map(byLetter), false)], width),
+    ...formatAnswerLines(
+      [summarizeChoices(new Map(byLetter), false), ...listUnreclaimed(all)],
+      width,
+    ),
     "",
   ];
+}
+
+/** An engine that skips its compactions leads for that reason alone. */
+function listUnreclaimed(choices: readonly Choice[]): string[] {
+  const rows = choices.flatMap((choice) => choice.rows);
+  const byEngine = Map.groupBy(rows, ({ engine }) => formatEngineLabel(engine, rows));
+  return [...byEngine].flatMap(([name, own]) => {
+    const space = own.find(({ unreclaimed }) => unreclaimed)?.unreclaimed;
+    return space === undefined ? [] : stateUnreclaimed(name, space);
+  });
 }
 
 function listConditions(row: Row | undefined): string[] {

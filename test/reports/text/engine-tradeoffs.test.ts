@@ -91,6 +91,46 @@ test("the values of runs with errors are in brackets, and are not compared", () 
   expect(text).toMatch(/not compared: errors\.\n\n$/);
 });
 
+test("the counters of this release have no warm-up, and a user's engine is listed", () => {
+  const rows = makeRows(PAIR, { costsRevision: 3, external: true }).map((row) => {
+    return { ...row, warmup: { operations: 9 * row.operations, ms: 1 } };
+  });
+  const { operations, stats } = rows.find(({ benchmark }) => benchmark === "workloadc")!;
+  const perGet = (Number(stats.fileReads) / operations).toFixed(2);
+  expect(print(rows)).toMatch(new RegExp(`^log +2.00 +${perGet} `, "m"));
+});
+
+test("the memory of an engine that maps its data is marked, and is no strength", () => {
+  const withMemory = (engine: string, engineMemoryBytes: number, mappedBytes: number) => {
+    return makeRows({ [engine]: PAIR.log }).map((row) => {
+      return { ...row, costs: { ...row.costs, engineMemoryBytes, mappedBytes } as Row["costs"] };
+    });
+  };
+  const text = print([...withMemory("maps", 2 ** 23, 2 ** 29), ...withMemory("reads", 2 ** 27, 0)]);
+  expect(text).toMatch(/^maps .* 8\.00 MiB \+ mapped /m);
+  expect(text).not.toContain("needs");
+});
+
+test("the special cases of db_bench give way to its typical benchmarks", () => {
+  const operations = { fillseq: "INSERT", fillrandom: "INSERT", readmissing: "READ" };
+  const all = { ...operations, readrandom: "READ", readseq: "SCAN", seekrandom: "SCAN" };
+  const rows = ["a", "b"].flatMap((engine) => {
+    return Object.entries(all).map(([benchmark, operation]) => {
+      const over = { stats: { writeAmplification: 2, fileReads: 1 } };
+      return makeRow({ engine, benchmark, operations: [operation], intervals: 2, over });
+    });
+  });
+  expect(print(rows)).toContain("writes in fillrandom, gets in readrandom, scans in seekrandom");
+});
+
+test("a variant is compared with the first one of its engine", () => {
+  const variants = { base: [2, 2, 2], less: [1, 1, 1], more: [4, 4, 4] };
+  const rows = Object.entries(variants).flatMap(([label, writes]) => {
+    return makeRows({ [label]: { writes } }, { store: { engine: "lsm", label } });
+  });
+  expect(print(rows)).toContain("more writes 2.0 times as many bytes as base.");
+});
+
 test("a single engine gets no table, and a narrow terminal gets two", () => {
   expect(print(makeRows({ log: PAIR.log }))).toBe("");
   expect(print(makeRows(PAIR), 30).match(/^engine /gm)).toHaveLength(2);

@@ -16,10 +16,10 @@ import type { Tarball } from "./tarball.ts";
 
 const SOURCE = "src/engine.ts";
 const NAME_LENGTH_MAX = 40;
-/** The grid of `start`. */
+/** The grid of `start`, except that the starter has no group commit. */
 const GRID_FLAGS =
   "--level ONE,QUORUM,ALL --workload workloada --target processes " +
-  "--clients 4 --value 1000 --time 2s";
+  "--clients 4 --value 1000 --durability sync --time 2s";
 const OUT_FLAG = "--out results/$(date +%Y%m%d-%H%M%S)";
 
 export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {

@@ -39,13 +39,12 @@ test.each(RACES)("choose answers %s race of two engines in 12 lines", async (_, 
   expect(listLongLines(lines)).toEqual([]);
 });
 
-test.each(RACES)("start answers %s race in 30 lines, as it does its grid", async (_, opsPerSec) => {
+test.each(RACES)("start answers %s race in 30 lines for each part", async (_, opsPerSec) => {
   const args = ["--seconds", "1", "--quorum-operations", "50", "--out", newDir()];
   const lines = await measure(opsPerSec, "start", ...args);
   expect(lines).toContainEqual(expect.stringMatching(/^Quorums of N=3/));
-  // The grid is printed minutes before the rest.
-  const gridLines = lines.findIndex((line) => line.startsWith("Thousands of operations"));
-  expect(gridLines, lines.join("\n")).toBeLessThanOrEqual(30);
-  expect(lines.length - gridLines, lines.join("\n")).toBeLessThanOrEqual(30);
+  const engineLines = lines.findIndex((line) => line.startsWith("YCSB A on 3 nodes"));
+  expect(engineLines, lines.join("\n")).toBeLessThanOrEqual(30);
+  expect(lines.length - engineLines, lines.join("\n")).toBeLessThanOrEqual(30);
   expect(listLongLines(lines)).toEqual([]);
 });

@@ -108,7 +108,11 @@ describe("the example engine of the documentation", () => {
     expect(document.passed + document.notApplicable).toBe(document.cases.length);
     const { benchmark } = document;
     expect(benchmark?.indicative).toBe(true);
-    expect(benchmark?.rows.map((row) => row.benchmark)).toEqual(["fillrandom", "readrandom"]);
+    expect(benchmark?.rows.map((row) => row.benchmark)).toEqual([
+      "fillrandom",
+      "readrandom",
+      "readseq",
+    ]);
     for (const row of benchmark!.rows) expect(row.errors).toBe(0);
   });
 
@@ -130,6 +134,13 @@ const BROKEN = [
   { name: "broken-batch", rule: "batch", failing: "power: a batch" },
   { name: "broken-level", rule: "R6", failing: "power: a power loss at sync" },
 ] as const;
+
+test("passing cases need --verbose, and the last line names the faults", async () => {
+  const { out } = await conform([TINY, "--no-bench"]);
+  expect(out).not.toMatch(/^pass /m);
+  expect(out).toMatch(/^tiny conforms: .*\n\nnext, .* engines --suite faults --engines \S+\n$/m);
+  expect((await conform([TINY, "--filter", "basics", "--verbose"])).out).toMatch(/^pass /m);
+});
 
 describe("a broken engine", () => {
   test("is listed in BROKEN if its fixture file is named broken-*", () => {

@@ -55,7 +55,8 @@ test("--verbose adds the statistics and all columns, and splits either all table
   const [speed, costs, ...rest] = listHeads(lines);
   expect(speed).toMatch(/p99\.9 +max$/);
   expect(costs).toMatch(/^engine +memory +disk$/);
-  expect(rest).toEqual([speed, costs]);
+  expect(rest).toEqual([speed, costs, expect.stringMatching(/^engine +memory$/)]);
+  expect(lines.join("\n")).toMatch(/^Why they differ: /m);
 });
 
 test("the costs move below the speed if leaving out columns is not enough", () => {

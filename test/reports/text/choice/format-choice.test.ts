@@ -80,6 +80,16 @@ test("only a conclusive leader is recommended, or marked as the fastest by start
   expect(`${open}${openStart}`).not.toMatch(/\*|Recommended/);
 });
 
+test("start says that a leader has skipped its compactions", () => {
+  const unreclaimed = { allocatedBytes: 2000, liveBytes: 100 };
+  const choice = createChoice(PAIR);
+  const rows = choice.rows.map((row, i) => (i === 0 ? { ...row, unreclaimed } : row));
+  const result = makeResult([], { choices: { workloada: { ...choice, rows } } });
+  expect(toPlainText(formatComparison(result, 100))).toContain(
+    "The rate of a omits compactions: it left 20 times its data on disk.",
+  );
+});
+
 test("shows 0 for no device reads, and omits columns that add no information", () => {
   // `opsPerSec` includes the time of pending compactions, and `opsPerSecBusy` does not.
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100, trials: 4 };

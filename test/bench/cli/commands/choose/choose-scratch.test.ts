@@ -165,7 +165,7 @@ test("start names the fastest engine with its risk, and does not recommend it", 
   const options = { command: "start", engines: ["risky", "lsm"] };
   const { out, page, choice, marks } = await measure(args, options);
   for (const text of [out, page]) {
-    expect(text).toContain("risky was the fastest in all six workloads.");
+    expect(text).toContain("risky was the fastest in all three workloads.");
     expect(text).toContain(NOTE);
   }
   // An answer without marks, as earlier releases stored them, keeps its verdict.

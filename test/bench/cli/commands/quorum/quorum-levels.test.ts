@@ -183,7 +183,7 @@ describe("start", () => {
     };
     const { exit, err, out } = await run(`${START} 50 --out ${dir}/no-nodes`, { onRun });
     expect(err).toContain("the consistency levels were not measured: no port is free");
-    expect([exit, out]).toEqual([0, expect.stringContaining("Thousands of operations/s")]);
+    expect([exit, out]).toEqual([0, expect.stringContaining("Engines alone")]);
     expect(readResult(`${dir}/no-nodes`).partial).toBe(false);
   });
 
