@@ -242,7 +242,7 @@ async function checkEngine(engine: string, supports: Capabilities): Promise<void
 }
 
 // The tests mostly wait for the timers of nodes. More at once would queue for the lock on ports.
-vi.setConfig({ maxConcurrency: 4 });
+vi.setConfig({ maxConcurrency: 2 });
 for (const engine of [...selectCases(engineNames(), ["hashlog", "lsm", "memory"]), FROM_FILE]) {
   const { supports } = await loadEngine(engine);
   if (!supports.persistent || !supports.scan) continue;

@@ -65,7 +65,12 @@ async function runAndListRows(...args: string[]) {
 
 describe("an engine without scans", () => {
   test("skips workloade with a one-line message, and runs the other workloads", () => {
-    const args = ["--engines", `null,${TINY}`, "--suite", "ycsb", "--records", "50"];
+    const source = fs.readFileSync(TINY, "utf8").replace("scan: true", "scan: false");
+    fs.writeFileSync(
+      file("tiny.mts"),
+      source.replace("scanIsolation: true", "scanIsolation: false"),
+    );
+    const args = ["--engines", `null,${file("tiny.mts")}`, "--suite", "ycsb", "--records", "50"];
     args.push("--warmup", "0");
     // Use a separate process, because only there can a module import `ringbench` without a build.
     const argv = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...getDirArgs(), "--json"];

@@ -22,8 +22,7 @@ async function measure(...args: string[]): Promise<Result["rows"]> {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")).rows;
 }
 
-// The sample has a driver in each language.
-for (const name of selectCases(DRIVER_NAMES, ["lmdb-native", "pebble", "redb"])) {
+for (const name of selectCases(DRIVER_NAMES, ["lmdb-native", "pebble"])) {
   describe.skipIf(!process.env.RINGBENCH_DRIVERS)(`${name} (needs RINGBENCH_DRIVERS)`, () => {
     test("conforms", async () => {
       const { out } = await cli("conform", name, "--no-bench", "--json", "--dir", newDir());

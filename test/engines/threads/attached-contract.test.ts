@@ -7,6 +7,7 @@ import type { Engine, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
+import { selectCases } from "../../support/nightly.ts";
 import { inTempDir } from "../support/stores.ts";
 import { OwnerThreads } from "./attached.ts";
 
@@ -20,7 +21,9 @@ afterAll(() => owners.end());
 const TOPICS = /^(?:basics|batches|scans|cursors|snapshots|limits|errors|randomized|reopen):/;
 const KEY = Buffer.from("k");
 
-describe.each(["lsm", "hashlog", "memory"])("%s in an attached thread", async (name) => {
+const ENGINES = selectCases(["lsm", "hashlog", "memory"], ["lsm"]);
+
+describe.each(ENGINES)("%s in an attached thread", async (name) => {
   const ownerModule = await loadEngine(name);
   const withAttached = (run: (engine: Engine) => Promise<void>) =>
     inTempDir(async (dir) => {

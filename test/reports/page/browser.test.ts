@@ -184,7 +184,9 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await pages.load([makeComparison(2, ["workloada", "workloadb"], 3)]);
     const drawn = async () => {
       const canvases = await pages.page.evaluate(readCanvases);
-      return canvases.filter((each) => each.drawn > 2000).map(({ id }) => id.slice(0, 5));
+      // The chart of the engines' costs is in no panel.
+      const folded = canvases.filter(({ id }) => id !== "engine-costs");
+      return folded.filter((each) => each.drawn > 2000).map(({ id }) => id.slice(0, 5));
     };
     expect(await drawn()).toEqual([]);
     await pages.page.locator("#set-1 > summary").click();

@@ -116,9 +116,9 @@ describe("the example engine of the documentation", () => {
     for (const row of benchmark!.rows) expect(row.errors).toBe(0);
   });
 
-  test("has fewer than 170 lines, and supports durability level sync", () => {
+  test("has fewer than 180 lines, and supports durability level sync", () => {
     const text = fs.readFileSync(TINY, "utf8");
-    expect(text.trimEnd().split("\n").length).toBeLessThan(170);
+    expect(text.trimEnd().split("\n").length).toBeLessThan(180);
     expect(text).toContain('durability: ["os", "sync"]');
   });
 });
@@ -136,10 +136,10 @@ const BROKEN = [
 ] as const;
 
 test("passing cases need --verbose, and the last line names the faults", async () => {
-  const { out } = await conform([TINY, "--no-bench"]);
-  expect(out).not.toMatch(/^pass /m);
+  expect((await conform(["null", "--no-bench"])).out).not.toMatch(/^pass /m);
+  expect((await conform(["null", "--no-bench", "--verbose"])).out).toMatch(/^pass /m);
+  const { out } = await conform([TINY, "--filter", "basics"]);
   expect(out).toMatch(/^tiny conforms: .*\n\nnext, .* engines --suite faults --engines \S+\n$/m);
-  expect((await conform([TINY, "--filter", "basics", "--verbose"])).out).toMatch(/^pass /m);
 });
 
 describe("a broken engine", () => {

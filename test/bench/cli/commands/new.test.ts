@@ -111,7 +111,9 @@ describe("new engine", () => {
     );
     expect(manifest.type).toBe(type);
     expect(manifest.scripts.test).toContain(`conform ${engine} `);
-    expect(manifest.scripts.bench).toContain(`,${engine} `);
+    expect(manifest.scripts.bench).toContain(`start --engines ${engine},`);
+    expect(manifest.scripts.grid).toContain(`quorum --engine ${engine},`);
+    expect(manifest.scripts.faults).toContain(`--suite faults --engines ${engine} `);
   });
 });
 

@@ -125,11 +125,14 @@ test("a sweep leads to its charts", async () => {
   expect(await cli(...next)).toMatchObject({ exit: 0 });
 });
 
-test("start leads to choose", async () => {
+test("start leads to choose, and to quorum", async () => {
   const args = "start --engines lsm --seconds 1 --quorum-operations 0".split(" ");
-  const next = readNext(await runWith({ opsPerSec: () => 100 }, ...args));
-  expect(next[0]).toBe("choose");
-  expect(await fakeCli(...next, "--dry-run")).toMatchObject({ exit: 0 });
+  const { out, exit } = await runWith({ opsPerSec: () => 100 }, ...args);
+  const steps = out
+    .match(/^next, to .*\n/gm)!
+    .map((line) => readNext({ out: line, err: "", exit }));
+  expect(steps.map(([command]) => command)).toEqual(["choose", "quorum"]);
+  for (const next of steps) expect(await fakeCli(...next, "--dry-run")).toMatchObject({ exit: 0 });
 });
 
 test("choose leads to tuning the winner with its settings, and that to the charts", async () => {
