@@ -98,7 +98,7 @@ test("run, with a sweep", async () => {
 
 test("start", async () => {
   const { out } = await measure(`start ${BOTH} --seconds 1 --quorum-operations 0`);
-  expect(out).toMatch(/^memory .*\n {2}its driver(?: +73 %){6}$/m);
+  expect(out).toMatch(/^memory .*\n {2}its driver(?: +73 %){3}$/m);
   expect(out.match(/its driver/g)).toHaveLength(1);
 });
 

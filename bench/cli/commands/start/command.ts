@@ -74,9 +74,12 @@ function start(context: CliContext, command: Command): Promise<Exit> {
   });
 }
 
-/** A note appears if it can change the answer. The table of the engines names the page cache. */
+/**
+ * A note appears if it can change the answer. The table of the engines names the page cache, and
+ * among so many short runs, one is nearly always unsteady, which the intervals already show.
+ */
 function isNewsworthy({ kind, weight }: Note): boolean {
-  return weight >= Weight.doubt && kind !== "page-cache";
+  return weight >= Weight.doubt && kind !== "page-cache" && kind !== "unsteady";
 }
 
 function formatEngines(result: Result, width: number): TextLine[] {

@@ -66,8 +66,8 @@ describe("the grid of engines by levels", () => {
     expect(grids).toHaveLength(2);
     expect(grids[1]!.map(([label]) => label)).toEqual([
       "Engine",
-      "lsm a compressed LSM tree with Bloom filters",
-      "hashlog an append-only log with a hash index",
+      "lsm a compressed LSM tree",
+      "hashlog a log with a hash index",
     ]);
     expect(grids[1]![0]).toEqual(["Engine", "ONE", "QUORUM", "ALL"]);
     expect(grids[1]![1]![1]).toMatch(
@@ -234,8 +234,8 @@ describe("the grid of engines by levels", () => {
   });
 
   test("a guarantee names what it guarantees", () => {
-    expect(readGrids([...makeCells("lsm"), ...OTHER_LINE])[0]![1]![2]).toContain(
-      "0 % stale (guaranteed fresh)",
+    expect(readGrids([...makeCells("lsm"), ...OTHER_LINE])[0]![1]![2]).toMatch(
+      / 0 of [\d,]+ stale \(guaranteed fresh\)/,
     );
   });
 

@@ -45,7 +45,9 @@ function makeResultWithChoices(choices: Readonly<Record<string, Choice>>): Resul
 
 /** Returns the text of the answer (everything above the first section) and its table's cells. */
 function readTop(result: Result) {
-  const page = reportHtml([result]).replaceAll("\u202f", " ");
+  const page = reportHtml([result])
+    .replaceAll("\u202f", " ")
+    .replace(/<section id="why">.*?<\/section>/s, "");
   const top = sliceBetween(page, '<div class="verdict"', "<section");
   expect(
     /<\/header>\s*<div class="verdict"/.test(page),

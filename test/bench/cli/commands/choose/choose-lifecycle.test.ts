@@ -54,9 +54,9 @@ test("a dry run of start prints its plan and writes no files", async () => {
   const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
   const { exit, out } = await cliWith(fake, ...args);
   expect(exit).toBe(0);
-  expect(out).toMatch(/^about .* levels, then the engines, then the quorums\nlevels: 9 settings/);
+  expect(out).toMatch(/^about .* the engines, then the consistency levels\n/);
   expect(out).toContain("\nengines: lsm, memory\n");
-  expect(out).toContain("quorums: 9 runs");
+  expect(out).toContain("levels: 9 settings");
   expect([fake.trials, fs.readdirSync(dir)]).toEqual([[], []]);
 });
 
