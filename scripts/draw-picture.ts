@@ -15,8 +15,8 @@ import { findChromium, openChromium } from "../test/reports/page/browser.ts";
 
 const WIDTH_PX = 1320;
 const MARGIN_PX = 8;
-/** Text stays sharp at this quality, in half the bytes of a PNG. */
-const WEBP_QUALITY = 90;
+/** Text stays sharp at this quality, in less than half the bytes of a PNG. */
+const WEBP_QUALITY = 75;
 
 async function captureFirstScreen(page: Page): Promise<Buffer> {
   const { y, height } = (await page.locator("#why .reasons").first().boundingBox())!;

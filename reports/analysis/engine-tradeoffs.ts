@@ -210,7 +210,7 @@ export function listEngineTraits(tradeoffs: EngineTradeoffs): EngineTraits[] {
   });
 }
 
-/** A later variant of an engine is compared with the first, from which its settings set it apart. */
+/** A later variant of an engine is compared with the first, which shows what its settings do. */
 function listRivals(groups: readonly Group[], own: Group): Group[] {
   const getEngine = ({ rows }: Group) => getStore(rows[0]!).engine;
   const first = groups.find((group) => getEngine(group) === getEngine(own))!;

@@ -207,8 +207,8 @@ const DEBT_FRACTION_MAX = 0.1;
  * in `choose`, whose rows have `reopenMs`.
  */
 function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
-  // From this revision on, a run pays for its backlog. If the engine has then caught up, the backlog
-  // was a part of its normal work.
+  // From this revision on, a run pays for its backlog. If the engine has then caught up, the
+  // backlog was a part of its normal work.
   if (name === WRITE_AMPLIFICATION.name || name === SPACE_AMPLIFICATION.name)
     return (row.costsRevision ?? 1) >= 3 && row.settled !== undefined && !findRemainingDebt(row);
   if (name !== DISK_BYTES.name) return false;

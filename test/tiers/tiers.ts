@@ -38,7 +38,7 @@ export function listAlwaysQuickFiles(): string[] {
  * The quick tier's part of the time of all files. A limit in seconds would move files to the slow
  * tier whenever the list is measured on a slower machine.
  */
-export const QUICK_FRACTION = 1 / 30;
+export const QUICK_FRACTION = 1 / 40;
 
 export interface FileTime {
   /** The path from the root of the repository. */
