@@ -65,7 +65,7 @@ export interface EngineCost<Name = CostName> {
 }
 
 export interface EngineTradeoffs {
-  /** What distinguishes these sets from others of the same workloads; may be empty. */
+  /** The conditions in which these sets differ from others of their workloads; may be empty. */
   readonly conditions: string;
   /** At least two. */
   readonly engines: readonly Subject[];

@@ -1,4 +1,4 @@
-// What a metric is. The table of all metrics is in metrics.ts.
+// Defines the type of a metric. The table of all metrics is in metrics.ts.
 
 import type { Row } from "../../model/result.ts";
 import type { Direction } from "../statistics/compare.ts";

@@ -48,7 +48,7 @@ export interface LevelAnswer {
   readonly sentences: readonly string[];
   /** Sentences on what was compared, and on where the nodes ran. */
   readonly notes: readonly string[];
-  /** What to run next. */
+  /** Sentences that suggest the next command. */
   readonly advice: readonly string[];
 }
 
