@@ -88,7 +88,7 @@ function formatEngines(result: Result, width: number): TextLine[] {
 
 function suggestQuorum(): NextStep {
   const out = findNextFolder(undefined, "quorum");
-  return { purpose: "tune your cluster", args: ["quorum", ...EXAMPLE_CLUSTER, "--out", out] };
+  return { purpose: "tune quorums", args: ["quorum", ...EXAMPLE_CLUSTER, "--out", out] };
 }
 
 function suggestChoose(command: Command): NextStep {
